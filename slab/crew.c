@@ -180,7 +180,10 @@ crew_size(const struct crew *c)
 struct crew *
 crew_new(struct store *st)
 {
-	const unsigned size = MIN(MIN(st->options.load_threads, st->options.threads), CREW_MAX);
+	/* The workers and a few other threads may have joined already, to answer during the load. */
+	const unsigned spare = THREADS_MAX - MIN(st->options.threads + 4, THREADS_MAX);
+	const unsigned size =
+	    MIN(MIN(st->options.load_threads, st->options.threads), MIN(spare + 1, CREW_MAX));
 	struct crew *c = size > 1 ? calloc(1, sizeof(*c)) : NULL;
 
 	if (c == NULL)

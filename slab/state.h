@@ -157,7 +157,7 @@ struct stray_walk {
 	bool left_room; /* atomic: strays may have left pages to spare */
 };
 
-/* See overdraft.h. It changes only while one thread uses the store. */
+/* See overdraft.h. Apart from NODES, it changes only while one thread uses the store. */
 struct overdraft {
 	bool is_open, has_failed;
 	uint32_t time;            /* up to which the clock may be moved */

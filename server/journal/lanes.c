@@ -38,6 +38,8 @@ lanes_start(struct replay *r)
 		crew_free(&crew);
 		return;
 	}
+	/* A lane uses only some of the buckets, so the index must not lag far behind a window. */
+	store_expect(r->store, room / LOGFILE_RECORD_HEAD / 4);
 	*r->lanes = (struct lanes){.crew = crew, .window = window};
 	for (unsigned i = 0; i < window.lanes; i++)
 		replay_init(&r->lanes->all[i], r->journal, r->ahead);
@@ -193,9 +195,10 @@ lanes_read(struct replay *r, struct reader *reader, uint32_t *offset, struct log
 	return true;
 }
 
-/* A lane may store an item before another lane has removed the one that made room for it. */
+/* A lane may store an item before another lane has removed the one that made room for it. The clock
+ * must not pass the first deferred block, whose records may extend the life of items. */
 bool
-lanes_defer(struct replay *r, const struct logfile_block *block)
+lanes_defer(struct replay *r, const struct logfile_block *block, uint32_t time)
 {
 	struct lanes *l = r->lanes;
 	const struct window_block *b = l != NULL ? l->last : NULL;
@@ -206,8 +209,10 @@ lanes_defer(struct replay *r, const struct logfile_block *block)
 		replay_deferred(r);
 	if (!overdraft_covers(r->store, b->weight) || r->journal->missing.keys != NULL)
 		return false;
-	if (l->begin == l->end)
+	if (l->begin == l->end) {
 		l->begin = l->end = b->at;
+		overdraft_date(r->store, time);
+	}
 	ASSERT(l->end == b->at);
 	l->end += b->size;
 	l->weight += b->weight;

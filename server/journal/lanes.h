@@ -23,8 +23,8 @@ void lanes_stop(struct replay *r);
 bool lanes_read(
     struct replay *r, struct reader *reader, uint32_t *offset, struct logfile_block *block);
 
-/* BLOCK is the one that was read last. False if the caller must drain, and replay BLOCK itself. */
-bool lanes_defer(struct replay *r, const struct logfile_block *block);
+/* BLOCK is the one that was read last, and is from TIME. False if the caller must drain, and replay BLOCK itself. */
+bool lanes_defer(struct replay *r, const struct logfile_block *block, uint32_t time);
 
 /* Afterwards the store has the records of all blocks so far, and no other thread uses it. */
 void lanes_drain(struct replay *r);

@@ -468,10 +468,10 @@ bool
 replay_block(struct replay *r, const struct logfile_block *block)
 {
 	const uint32_t time = journal_store_time(r->journal, block->time);
+	const bool is_deferred =
+	    r->lanes != NULL && is_uneventful(r, block) && lanes_defer(r, block, time);
 
-	if (r->lanes != NULL && is_uneventful(r, block) && lanes_defer(r, block))
-		overdraft_date(r->store, time);
-	else if (!replay_serially(r, block, time))
+	if (!is_deferred && !replay_serially(r, block, time))
 		return false;
 	follow_clock(r, time, block->payload.len);
 	return true;

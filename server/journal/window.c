@@ -12,6 +12,9 @@
 #define READ_PART  ((size_t)128 << 10)
 #define SORT_TASKS ((size_t)4 * CREW_MAX)
 
+/* An edit of a few bytes can split a full leaf, so its record weighs this much more per byte. */
+#define EDIT_WEIGHT 32u
+
 /* Lanes per thread. A thread that is done early takes another lane. */
 #define LANES_EACH 4u
 
@@ -65,6 +68,8 @@ is_plain(const struct logfile_record *r, uint64_t *weight)
 	if (r->type != LOGFILE_STRING) {
 		if (r->in_parts && r->offset + r->value.len == r->size)
 			*weight += r->size;
+		if (r->kind == LOGFILE_EDITS)
+			*weight += EDIT_WEIGHT * (LOGFILE_RECORD_HEAD + (uint64_t)r->value.len);
 		return r->type != LOGFILE_STUB && (r->kind != LOGFILE_DEFERRED || r->version == 0);
 	}
 	if (r->kind != LOGFILE_DEFERRED || r->value.len < sizeof(edit))
