@@ -34,29 +34,32 @@ patience_seconds(const struct patience *p)
 	return (int)((p->end - p->begun) / 1000);
 }
 
-/* A node that comes or goes changes the sum too, which is no progress. */
+/* A node that comes or goes changes the sum of the resyncs too, which is no progress. Neither is a load
+ * that has begun again, until it gets further than before. */
 static bool
 have_nodes_advanced(struct patience *p)
 {
-	static const char *const names[] = {"resync_progress", "load_done_bytes"};
 	const char *why;
 	struct topology *t;
 	json_t *stats = client_cluster_try(p->o, &t, &why);
 	uint64_t work = 0;
 	unsigned nodes = 0;
-	bool advances;
+	bool advances = false;
 
 	if (stats == NULL)
 		return false;
 	for (unsigned i = 0; i < topology_count(t); i++) {
-		for (size_t j = 0; j < sizeof(names) / sizeof(names[0]); j++) {
-			const char *text = node_figure(stats, topology_node_name(t, i), names[j]);
+		const struct slice name = topology_node_name(t, i);
+		const char *resync = node_figure(stats, name, "resync_progress");
+		const uint64_t loaded =
+		    figure_unsigned(node_figure(stats, name, "load_done_bytes"), 0);
 
-			nodes += text != NULL;
-			work += figure_unsigned(text, 0);
-		}
+		nodes += resync != NULL;
+		work += figure_unsigned(resync, 0);
+		advances |= loaded > p->loaded[i];
+		p->loaded[i] = MAX(p->loaded[i], loaded);
 	}
-	advances = nodes == p->nodes && work > p->work;
+	advances |= nodes == p->nodes && work > p->work;
 	p->nodes = nodes;
 	p->work = work;
 	json_decref(stats);

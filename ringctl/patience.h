@@ -8,14 +8,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "cluster/topology.h"
+
 struct options;
 
 struct patience {
 	const struct options *o;
 	uint64_t begun, limit, end, look_at; /* milliseconds, as monotonic_ms */
 	uint64_t count;                      /* see patience_is_over */
-	uint64_t work;                       /* the sum of the nodes' progress at the last look */
+	uint64_t work;                       /* the sum of the nodes' resyncs at the last look */
 	unsigned nodes;                      /* that have reported it */
+	uint64_t loaded[TOPOLOGY_NODES_MAX]; /* the most bytes of its journal, by node */
 };
 
 /* SECONDS is o->wait or o->job_wait. */

@@ -74,7 +74,8 @@ options_default(struct store_options *o)
 	const size_t reserve = write_reserve_size_for(o->memory_limit);
 
 	if (o->memory_max == 0) {
-		o->memory_wanted = MIN(o->memory_wanted, addresses_for_pages());
+		/* Stacks, buffers and the tables of pools need addresses too. */
+		o->memory_wanted = MIN(o->memory_wanted, addresses_for_pages() / 4);
 		o->memory_max = MAX(memory_max_default(o->memory_limit), o->memory_wanted);
 		if (o->memory_ceiling > o->memory_limit)
 			o->memory_max = MAX(o->memory_max, o->memory_ceiling + reserve);

@@ -34,7 +34,7 @@ OPTION('L', "no-tls", NULL, REMEMBERED, "",
 OPTION('K', "key", "FILE", REMEMBERED, "",
     "private key for --cert (default: read from the certificate file)")
 OPTION('t', "timeout", "MILLISECONDS", REMEMBERED, "",
-    "timeout per node (default: 3000; import: 10000); for wait, total seconds (see --wait)")
+    "timeout per node (default: 3000; import: 10000); for wait, total seconds (default: 600)")
 OPTION('F', "config", "FILE", REMOTE, "",
     "read the options above from FILE (default: ~/.config/ringcache/ringctl.conf)")
 OPTION('U', "users", "FILE", SOME, "users", "users: work on this ACL file instead of the cluster's users")
@@ -42,7 +42,7 @@ OPTION('P', "no-password", NULL, SOME, "users",
     "users add: create a user who authenticates only with a certificate")
 OPTION('w', "wait", "SECONDS", SOME,
     "nodes scale joined replicas rebalance failover promote prepare-stop shutdown databases downgrade snapshot regions backup restore import export verify",
-    "total time (default: 60 without progress; 600 for wait, jobs, shutdown, snapshot, copy)")
+    "time limit (default: 60; 600 for a membership change, shutdown, snapshot or regions copy)")
 OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
     "return as soon as a membership change has started; follow it with ringctl jobs")
 OPTION('c', "check", NULL, SOME, "status",

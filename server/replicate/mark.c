@@ -160,11 +160,13 @@ find_changes(void *context, const struct span_item *items, unsigned count)
 static void
 mark_span(struct marking *m, struct span span)
 {
+	static const struct span_ops ops = {.visit = find_changes, .needs_points = true};
+
 	do {
 		m->is_full = false;
 		m->len = 0;
-		span_visit(m->worker, span,
-		    &(struct span_ops){.visit = find_changes, .needs_points = true}, m);
+		(void)add_relaxed(
+		    &m->worker->replicate->progress, span_visit(m->worker, span, &ops, m));
 		for (const char *from = m->keys; from < m->keys + m->len;) {
 			uint32_t point;
 			const struct slice name =
@@ -262,7 +264,6 @@ mark_go_on(struct replicate_worker *w, uint64_t until)
 		walk->busy++;
 		lock_release(&r->lock);
 		mark_span(&m, span);
-		(void)add_relaxed(&r->progress, 1);
 		has_time = r->transport->clock() < until;
 		lock_take(&r->lock);
 		walk->busy--;

@@ -7,8 +7,8 @@
 struct replicate;
 
 struct replicate_progress {
-	/* Grows while a resync or the scan after a topology change advances, and at no other time.
-	 * Background resyncs do not count. */
+	/* Grows while a resync or the scan after a topology change advances, and at no other time. A
+	 * walk adds its steps and items. Background resyncs do not count. */
 	uint64_t done;
 
 	/* Of the walks over the store that are under way. STEPS_TOTAL is 0 if there is none. A resync

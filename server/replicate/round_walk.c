@@ -161,12 +161,14 @@ link_shares(struct visit *v)
 	}
 }
 
-static void
+/* Returns the result of span_visit. */
+static uint64_t
 visit_claim(struct replicate_worker *w, struct walk_claim *claim)
 {
 	struct visit v; /* an initializer would clear FIRST for the largest cluster */
 	struct span_ops ops = {.visit = visit_items};
 	bool lists = false;
+	uint64_t work;
 
 	v.worker = w;
 	v.claim = claim;
@@ -178,7 +180,7 @@ visit_claim(struct replicate_worker *w, struct walk_claim *claim)
 	ops.needs_points = lists || !v.all_hold;
 	if (lists && claim->count == 1)
 		ops.wants = is_listed_by_first;
-	span_visit(w, claim->span, &ops, &v);
+	work = span_visit(w, claim->span, &ops, &v);
 	add_terms(&v);
 	for (struct walk_share *s = claim->shares; s < claim->shares + claim->count; s++) {
 		if (s->out.failed) {
@@ -186,6 +188,7 @@ visit_claim(struct replicate_worker *w, struct walk_claim *claim)
 			buffer_fini(&s->out);
 		}
 	}
+	return work;
 }
 
 /* Nothing is visited before the worker knows that no item is stale. */
@@ -197,10 +200,11 @@ round_walk_run(struct replicate_worker *w, bool background, uint64_t until)
 	if (w->placement.stale != NULL || load_acquire(&r->suspended) || replicate_discards(r))
 		return false;
 	while (shared_walk_claim(w, &w->claim, background)) {
-		visit_claim(w, &w->claim);
+		const uint64_t work = visit_claim(w, &w->claim);
+
 		shared_walk_release(&r->walk, &w->claim);
 		if (!background)
-			(void)add_relaxed(&r->progress, 1);
+			(void)add_relaxed(&r->progress, work);
 		if (r->transport->clock() >= until)
 			return true;
 	}

@@ -16,6 +16,7 @@ struct batch {
 	struct replicate_worker *worker;
 	const struct span_ops *ops;
 	void *context;
+	uint64_t seen;
 	unsigned count;
 	struct span_item items[MD5_LANES];
 	struct slice keys[MD5_LANES];
@@ -59,6 +60,7 @@ collect(void *context, const struct store_key *key, const struct store_view *vie
 	struct batch *b = context;
 	struct span_item *to = &b->items[b->count];
 
+	b->seen++;
 	if (b->ops->wants != NULL && !b->ops->wants(b->context, slice_of(key->data, key->len)))
 		return;
 	compare_describe(b->worker->replicate, key, view, &to->item);
@@ -69,7 +71,7 @@ collect(void *context, const struct store_key *key, const struct store_view *vie
 		batch_flush(b);
 }
 
-void
+uint64_t
 span_visit(struct replicate_worker *w, struct span span, const struct span_ops *ops, void *context)
 {
 	struct batch b; /* an initializer would clear the names */
@@ -79,7 +81,9 @@ span_visit(struct replicate_worker *w, struct span span, const struct span_ops *
 	b.ops = ops;
 	b.context = context;
 	b.count = 0;
+	b.seen = 0;
 	for (uint32_t i = 0; i < span.count; i++)
 		(void)store_scan(w->replicate->store, &span.from, collect, &b);
 	batch_flush(&b);
+	return span.count + b.seen;
 }

@@ -43,7 +43,8 @@ struct store_scan span_origin(const struct store *st);
  * grown more than 32 times during the walk. It ends with the last step at the latest. */
 struct span span_at(const struct store *st, struct store_scan from);
 
-void span_visit(
+/* Returns the steps and items of SPAN, as a measure of the work. */
+uint64_t span_visit(
     struct replicate_worker *w, struct span span, const struct span_ops *ops, void *context);
 
 #endif

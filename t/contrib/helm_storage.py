@@ -64,7 +64,8 @@ def items_on_a_volume(helm, chance):
         assert probe["periodSeconds"] * probe["failureThreshold"] == seconds
     assert "--wait=15360" in helm.render(memory="256Gi")["Job"] and "--wait=3600" in objects["Job"]
     assert "max-memory-limit 128g" in config_of(objects)
-    assert "max-memory-limit 128g" not in config_of(helm.render(image={"tag": "0.5.0"}))
+    for tag in ("0.5.0", "stable", "4cfdfe8d"):
+        assert "max-memory-limit 128g" not in config_of(helm.render(image={"tag": tag}))
     with testlib.Server() as server:
         with server.standing_still():
             assert not passes_startup_probe(objects, server.port)

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/atomics.h"
 #include "base/lock.h"
@@ -23,6 +24,7 @@
 struct peer_advance {
 	uint64_t node_id, at;
 	uint64_t done, total, seconds_left; /* of a load; otherwise TOTAL is 0 */
+	uint64_t most_done;                 /* by any load since the node last served */
 	bool is_new;                        /* to the keeper */
 };
 
@@ -94,6 +96,21 @@ has_advanced(struct advance *a, struct worker *w, uint64_t now)
 	return advances;
 }
 
+/* A peer with links has finished its load, so its next one counts from the start. */
+static void
+forget_finished_loads(struct advance *a, struct worker *w)
+{
+	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
+		const struct link *l = link_to(w, i);
+
+		if (l == NULL || !link_up(l))
+			continue;
+		lock_take(&a->lock);
+		a->notices[i].most_done = 0;
+		lock_release(&a->lock);
+	}
+}
+
 void
 advance_worker_tick(struct worker *w)
 {
@@ -104,6 +121,7 @@ advance_worker_tick(struct worker *w)
 	    w->cluster->self == CLUSTER_NOT_LISTED || (now = monotonic_ms()) < a->due)
 		return;
 	a->due = now + SAMPLE_MS;
+	forget_finished_loads(a, w);
 	if (!has_advanced(a, w, now))
 		return;
 	raise_relaxed(&a->resynced_at, now);
@@ -131,6 +149,25 @@ parse_load(struct slice words, struct peer_advance *n)
 	return n->total > 0;
 }
 
+/* Returns whether N is an advance. A node that crashes in each load gets no further than before. */
+static bool
+take_notice(struct advance *a, unsigned index, struct peer_advance n)
+{
+	struct peer_advance *last = &a->notices[index];
+	bool advances = true;
+
+	lock_take(&a->lock);
+	if (n.total > 0 && last->node_id == n.node_id) {
+		advances = n.done > last->most_done;
+		n.most_done = last->most_done;
+		n.is_new = advances || last->is_new;
+	}
+	n.most_done = MAX(n.most_done, n.done);
+	*last = n;
+	lock_release(&a->lock);
+	return advances;
+}
+
 bool
 advance_on_notice(struct link *l, struct slice words)
 {
@@ -143,9 +180,8 @@ advance_on_notice(struct link *l, struct slice words)
 		return false;
 	if (a == NULL || !topology_find_id(w->cluster->topology, n.node_id, &index))
 		return true;
-	lock_take(&a->lock);
-	a->notices[index] = n;
-	lock_release(&a->lock);
+	if (!take_notice(a, index, n))
+		return true;
 	raise_relaxed(n.total > 0 ? &a->loaded_at : &a->resynced_at, n.at);
 	store_relaxed(&a->has_new, true);
 	return true;

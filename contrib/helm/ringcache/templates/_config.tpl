@@ -4,7 +4,7 @@ chart has no tls, users or zones values; the parentheses make their fields optio
 */}}
 {{- define "ringcache.config" -}}
 memory-limit {{ include "ringcache.memoryMiB" . }}
-{{- if not (regexMatch "^v?0\\.[1-5]($|[^0-9])" (include "ringcache.tag" .)) }}
+{{- if regexMatch "^v?(0\\.([6-9]|[1-9][0-9])|[1-9][0-9]*\\.[0-9])" (include "ringcache.tag" .) }}
 max-memory-limit 128g
 {{- end }}
 threads {{ int .Values.threads }}
