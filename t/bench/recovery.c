@@ -98,6 +98,7 @@ begin_thread(unsigned node)
 	STAILQ_INIT(&threads[node].requests);
 	known_init(&threads[node].known, cl);
 	cl->thread = &threads[node];
+	cl->replicate->random = node; /* the seeds of the digests, so that the counts repeat */
 	publish_version_stride(cl, cl->topology);
 }
 

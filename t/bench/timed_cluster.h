@@ -224,7 +224,8 @@ timed_turn(struct worker *w, struct loop *loop)
 		loop->timeout = timed.clock + w->wait_us * UINT64_C(1000);
 	CALLGRIND_TOGGLE_COLLECT;
 	timed.in_turn = false;
-	loop->busy_until = timed.step + timed.spent;
+	if (timed.spent > 0)
+		loop->busy_until = timed.clock + timed.spent;
 	timed.spent = 0;
 	timed.counts.turns++;
 	if (!w->awake)

@@ -5,7 +5,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#define FACTOR        150
+#ifndef FACTOR
+#define FACTOR 150
+#endif
 #define NS_PER_SECOND 1000000000
 
 int

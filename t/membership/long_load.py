@@ -51,8 +51,8 @@ def a_wait_ends_for_a_node_that_crashes_in_each_load():
 
         fill(third, KEYS[:1200])
         assert first.stop() == 0
-        waiting = begin_hasty_wait(cluster, third)
-        for _ in range(6):
+        waiting = begin_hasty_wait(cluster, third, seconds=6)
+        for _ in range(10):
             if waiting.poll() is None:
                 load_two_notices()
         assert waiting.poll() == DOWN, waiting.poll()

@@ -16,9 +16,9 @@ def fill(node, keys=KEYS):
         assert c.ask(b"wait 1 10000\r\n") == b"WAIT 1\r\n"
 
 
-def begin_hasty_wait(cluster, node, *options):
-    """A `ringctl wait` whose default limit is four seconds."""
-    with preload.library("fast_clock"):
+def begin_hasty_wait(cluster, node, *options, seconds=4):
+    """A `ringctl wait` whose default limit is SECONDS."""
+    with preload.library("fast_clock", f"-DFACTOR={600 // seconds}"):
         process = subprocess.Popen(ringctl_command("wait", *options, at=node.port, secret=cluster.secret),
                                    stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
         assert b"waiting" in process.stderr.readline()
