@@ -1,4 +1,4 @@
-/* cluster/resync_meter.h: tells from a node's counters whether its resyncs advance, and how fast.
+/* cluster/resync_meter.h: finds out from a node's counters whether its resyncs advance, and how fast.
  *
  * Built-in time limits count from the last advance. A resync that begins again and again would so
  * be awaited for ever. Therefore only a multiple of the store's size counts as an advance, until the

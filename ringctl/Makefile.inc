@@ -15,7 +15,7 @@ ringctl_ringctl_SOURCES = \
 	ringctl/outfile.c ringctl/outfile.h \
 	ringctl/parallel.c \
 	ringctl/process.c \
-	ringctl/patience.c ringctl/patience.h \
+	ringctl/time_limit.c ringctl/time_limit.h \
 	ringctl/progress.c ringctl/progress.h \
 	ringctl/record.c ringctl/record.h \
 	ringctl/remembered.c ringctl/remembered.h \

@@ -9,7 +9,7 @@
 
 #include "cluster/agreement/map.h"
 #include "ringctl/commands/commands.h"
-#include "ringctl/patience.h"
+#include "ringctl/time_limit.h"
 
 #define POLL_MS  100
 #define TEXT_MAX AWAITED_MAX
@@ -170,7 +170,7 @@ void
 await_comparisons(const struct options *o, const struct topology *t)
 {
 	unsigned long long epoch = topology_epoch(t);
-	struct patience patience = patience_begin(o, o->wait);
+	struct time_limit time_limit = time_limit_begin(o, o->wait);
 	uint64_t tell = monotonic_ms() + TELL_MS;
 	const struct map_set none = {{0}};
 	char text[TEXT_MAX] = "";
@@ -181,11 +181,11 @@ await_comparisons(const struct options *o, const struct topology *t)
 	    "ringctl: topology epoch %llu is still being applied: waiting for %s (up to %d s)\n",
 	    epoch, text, o->wait);
 	while (!have_resynced(o, t, &none, text)) {
-		if (patience_with_nodes_is_over(&patience))
+		if (time_limit_with_nodes_is_over(&time_limit))
 			die(STATUS_REFUSED,
 			    "nothing was changed: after %d s, topology epoch %llu is still waiting for %s. Another change now could lose items; use --force to "
 			    "make it anyway",
-			    patience_seconds(&patience), epoch, text);
+			    time_limit_seconds(&time_limit), epoch, text);
 		if (monotonic_ms() >= tell) {
 			tell_progress(o, t);
 			tell = monotonic_ms() + TELL_MS;

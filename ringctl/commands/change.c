@@ -16,7 +16,7 @@
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
 #include "ringctl/commands/room.h"
-#include "ringctl/patience.h"
+#include "ringctl/time_limit.h"
 
 #define POLL_MS 50
 
@@ -208,13 +208,13 @@ tell_plan(const struct plan *plan)
 static struct plan
 check_plan(const struct options *o, const struct topology *now, const struct topology *next)
 {
-	struct patience patience = patience_begin(o, o->wait);
+	struct time_limit time_limit = time_limit_begin(o, o->wait);
 	struct plan plan;
 	bool told = false;
 	json_t *stats;
 
 	while ((plan = make_plan(o, now, next)).lost > 0 && plan.changing && !o->force &&
-	    !o->dry_run && !patience_with_nodes_is_over(&patience)) {
+	    !o->dry_run && !time_limit_with_nodes_is_over(&time_limit)) {
 		if (!told)
 			(void)fprintf(stderr,
 			    "ringctl: waiting for nodes to catch up so that no items are lost (up to %d s)\n",
@@ -331,7 +331,7 @@ check_words(const struct options *o, const struct arguments *a)
 static void
 await_owner(const struct options *o, const char *node)
 {
-	struct patience patience = patience_begin(o, o->wait);
+	struct time_limit time_limit = time_limit_begin(o, o->wait);
 	bool owns = false;
 
 	while (!owns) {
@@ -344,10 +344,10 @@ await_owner(const struct options *o, const char *node)
 		    topology_node(now, index)->eligible;
 		topology_free(&one);
 		topology_free(&now);
-		if (!owns && patience_with_nodes_is_over(&patience))
+		if (!owns && time_limit_with_nodes_is_over(&time_limit))
 			die(STATUS_REFUSED,
 			    "%s was added but has not caught up after %d s; repeat the command once it has",
-			    node, patience_seconds(&patience));
+			    node, time_limit_seconds(&time_limit));
 		if (!owns)
 			rest(POLL_MS);
 	}

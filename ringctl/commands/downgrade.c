@@ -6,7 +6,7 @@
 
 #include "cluster/compat_state.h"
 #include "ringctl/commands/commands.h"
-#include "ringctl/patience.h"
+#include "ringctl/time_limit.h"
 
 #define POLL_MS 50
 
@@ -121,12 +121,12 @@ deleted_of(const struct survey *s)
 static void
 reach(struct survey *s, uint32_t state, const char *remedy)
 {
-	struct patience patience = patience_begin(s->o, s->o->job_wait);
+	struct time_limit time_limit = time_limit_begin(s->o, s->o->job_wait);
 	struct slice name;
 
 	s->wanted = state;
 	for (bool first = true; find_late(s, &name); first = false) {
-		if (!first && patience_is_over(&patience, (uint64_t)deleted_of(s)))
+		if (!first && time_limit_is_over(&time_limit, (uint64_t)deleted_of(s)))
 			die(STATUS_REFUSED,
 			    "timed out waiting for node %.*s; check ringctl status, then repeat the command",
 			    (int)name.len, name.ptr);

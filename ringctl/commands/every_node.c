@@ -3,8 +3,8 @@
 
 #include "ringctl/commands/commands.h"
 #include "ringctl/fleet.h"
-#include "ringctl/patience.h"
 #include "ringctl/session.h"
+#include "ringctl/time_limit.h"
 #include "ringctl/usage.h"
 
 #define GROUP_MAX 32u
@@ -149,7 +149,7 @@ print_stats(json_t *result)
 
 struct snapshot {
 	struct fleet fleet;
-	struct patience patience; /* each node has a copy */
+	struct time_limit time_limit; /* each node has a copy */
 	const char *why[TOPOLOGY_NODES_MAX];
 };
 
@@ -184,7 +184,7 @@ save(const struct snapshot *s, unsigned node)
 {
 	const struct slice name = fleet_name(&s->fleet, node);
 	uint64_t tell_at = monotonic_ms() + TELL_MS;
-	struct patience patience = s->patience;
+	struct time_limit time_limit = s->time_limit;
 	long long before = -1;
 	struct journal_state j;
 	const char *why;
@@ -196,7 +196,7 @@ save(const struct snapshot *s, unsigned node)
 			if ((why = tell(&s->fleet, node, "snapshot\r\n", "OK")) != NULL)
 				return why;
 		}
-		if (patience_is_over(&patience, (uint64_t)j.percent))
+		if (time_limit_is_over(&time_limit, (uint64_t)j.percent))
 			return "the snapshot was not saved within the time of --wait";
 		if (monotonic_ms() >= tell_at) {
 			(void)fprintf(stderr, "ringctl: %.*s: snapshot at %lld %%\n", (int)name.len,
@@ -226,7 +226,7 @@ save_one(void *snapshot, unsigned node)
 json_t *
 run_snapshot(const struct options *o, const struct arguments *a UNUSED, enum status *status)
 {
-	struct snapshot s = {.patience = patience_begin(o, o->job_wait)};
+	struct snapshot s = {.time_limit = time_limit_begin(o, o->job_wait)};
 	json_t *nodes = json_array();
 
 	fleet_init(&s.fleet, o);

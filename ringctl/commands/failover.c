@@ -15,7 +15,7 @@
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
 #include "ringctl/commands/room.h"
-#include "ringctl/patience.h"
+#include "ringctl/time_limit.h"
 
 #define GLANCE_MS 300 /* how long a node may take that may be dead */
 #define SETTLE_MS 200 /* how long the owners before may take to release their keys */
@@ -39,7 +39,7 @@ struct seat {
 struct table {
 	struct options o; /* their timeout is that of a first word */
 	int timeout;      /* of all others, in ms */
-	struct patience patience;
+	struct time_limit time_limit;
 	bool was_held_up;   /* by a transaction */
 	struct topology *t; /* the latest list */
 	unsigned node;      /* that is to be marked, or is */
@@ -369,10 +369,10 @@ await_items(
 	while (!done(table, text)) {
 		if (table->o.force)
 			return;
-		if (patience_with_nodes_is_over(&table->patience))
+		if (time_limit_with_nodes_is_over(&table->time_limit))
 			die(STATUS_REFUSED,
 			    "nothing was changed: timed out after %d s waiting for %s",
-			    patience_seconds(&table->patience), text);
+			    time_limit_seconds(&table->time_limit), text);
 		if (strncmp(text, told, strcspn(text, ";(")) != 0 || told[0] == '\0')
 			(void)fprintf(
 			    stderr, "ringctl: waiting for %s (up to %d s)\n", text, table->o.wait);
@@ -642,7 +642,7 @@ change_mark(struct table *table, const char *name, bool back, json_t **others)
 			return next;
 		}
 		topology_free(&next);
-		tries -= is_held_up(table) && monotonic_ms() < table->patience.end;
+		tries -= is_held_up(table) && monotonic_ms() < table->time_limit.end;
 		gather(table, name, back);
 		if (!back)
 			check_heirs(table, name);
@@ -697,7 +697,7 @@ run_failover(const struct options *o, const struct arguments *a, enum status *st
 	next = marked_list(table->t, table->node, !o->back, topology_epoch(table->t));
 	durability_check_change(o, table->t, next);
 	topology_free(&next);
-	table->patience = patience_begin(o, o->wait);
+	table->time_limit = time_limit_begin(o, o->wait);
 	next = (o->back ? return_keys : take_keys)(table, a->words[0], &others);
 	result =
 	    json_pack("{s:I, s:o, s:b, s:b, s:o, s:o*}", "epoch", (json_int_t)topology_epoch(next),

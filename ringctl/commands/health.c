@@ -15,7 +15,7 @@
 #include "ringctl/commands/node_progress.h"
 #include "ringctl/commands/room.h"
 #include "ringctl/commands/standalone.h"
-#include "ringctl/patience.h"
+#include "ringctl/time_limit.h"
 
 #define SECOND    1000000u
 #define LAG_MAX   SECOND /* copies that are further behind are worth a word */
@@ -476,7 +476,7 @@ health_tell(json_t *trouble, char *text, size_t size)
 /* What wait knows of the topology. */
 struct outlook {
 	unsigned nodes;
-	const struct patience *patience;
+	const struct time_limit *time_limit;
 	uint64_t epoch; /* the last one in which all was well, and since when */
 	uint64_t since;
 };
@@ -492,7 +492,7 @@ awaits_step(const struct topology *t, struct outlook *outlook)
 		outlook->since = now;
 	outlook->epoch = topology_epoch(t);
 	return topology_replaced(t) > 0 && now < outlook->since + STEP_MS &&
-	    now + STEP_MS < outlook->patience->end;
+	    now + STEP_MS < outlook->time_limit->end;
 }
 
 /* Nodes of release 0.1.0 report no voters, and never vote. */
@@ -550,18 +550,18 @@ json_t *
 run_wait(const struct options *o, const struct arguments *a, enum status *status)
 {
 	const uint64_t begun = monotonic_ms();
-	struct patience patience = patience_begin(o, o->wait);
+	struct time_limit time_limit = time_limit_begin(o, o->wait);
 	enum status told = STATUS_OK, found;
 	uint64_t again = 0, since = begun;
 	char text[1024] = "";
-	struct outlook outlook = {.patience = &patience};
+	struct outlook outlook = {.time_limit = &time_limit};
 
 	(void)a;
 	(void)status;
 	while ((found = look(o, text, sizeof(text), &outlook)) != STATUS_OK) {
 		if (found != told)
 			since = monotonic_ms();
-		if (patience_with_nodes_is_over(&patience) ||
+		if (time_limit_with_nodes_is_over(&time_limit) ||
 		    (found == STATUS_NOT_ASKED && monotonic_ms() - since >= HOPELESS_MS))
 			die(found, "timed out after %llu s: %s",
 			    (unsigned long long)(monotonic_ms() - begun) / 1000, text);

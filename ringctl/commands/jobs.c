@@ -11,7 +11,7 @@
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
 #include "ringctl/commands/room.h"
-#include "ringctl/patience.h"
+#include "ringctl/time_limit.h"
 
 #define POLL_MS   100
 #define BEGINS_MS 1000u /* a job runs so long after it was asked for, or another list came first */
@@ -255,7 +255,7 @@ has_begun(const struct options *o, const struct topology *goal, unsigned long lo
 static char *
 follow(const struct options *o, const struct topology *goal, unsigned long long id)
 {
-	struct patience patience = patience_begin(o, o->job_wait);
+	struct time_limit time_limit = time_limit_begin(o, o->job_wait);
 	uint64_t tell = monotonic_ms() + TELL_MS;
 	struct sample before = {0};
 
@@ -266,7 +266,7 @@ follow(const struct options *o, const struct topology *goal, unsigned long long 
 		char *state = NULL;
 		bool runs;
 
-		if (patience_with_nodes_is_over(&patience) ||
+		if (time_limit_with_nodes_is_over(&time_limit) ||
 		    (stats != NULL && before.at != 0 && job_runs(stats, &last) &&
 			room_stops(stats, goal))) {
 			if (stats != NULL)

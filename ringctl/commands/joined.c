@@ -1,7 +1,7 @@
 /* ringctl/commands/joined.c: `joined`, which waits for new nodes. Unlike `wait`, it succeeds while
  * the node that they replace is down. */
-#include "ringctl/patience.h"
 #include "ringctl/ringctl.h"
+#include "ringctl/time_limit.h"
 
 #define POLL_MS 200u
 
@@ -66,16 +66,16 @@ first_missing_anywhere(const struct options *o, const struct arguments *names)
 json_t *
 run_joined(const struct options *o, const struct arguments *a, enum status *status)
 {
-	struct patience patience = patience_begin(o, o->job_wait);
+	struct time_limit time_limit = time_limit_begin(o, o->job_wait);
 	const char *missing, *reported = NULL;
 	json_t *names = json_array();
 
 	(void)status;
 	while ((missing = first_missing_anywhere(o, a)) != NULL) {
-		if (patience_with_nodes_is_over(&patience))
+		if (time_limit_with_nodes_is_over(&time_limit))
 			die(STATUS_REFUSED,
 			    "%s has not joined within %d s; see its log and ringctl status",
-			    missing, patience_seconds(&patience));
+			    missing, time_limit_seconds(&time_limit));
 		if (missing != reported)
 			(void)fprintf(stderr, "ringctl: waiting: %s has not joined yet\n", missing);
 		reported = missing;

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "ringctl/fleet.h"
-#include "ringctl/patience.h"
 #include "ringctl/progress.h"
 #include "ringctl/session.h"
 #include "ringctl/table.h"
+#include "ringctl/time_limit.h"
 
 #define CONNECT_MS 1500u /* a source is down after a second */
 #define POLL_MS    100u
@@ -203,7 +203,7 @@ poll_nodes(struct copy *c)
 static json_t *
 copy_pool(const struct options *o, const char *pool)
 {
-	struct patience patience = patience_begin(o, o->job_wait);
+	struct time_limit time_limit = time_limit_begin(o, o->job_wait);
 	uint64_t tell_at = monotonic_ms() + TELL_MS;
 	json_t *regions = look(o);
 	struct copy c = {.pool = pool};
@@ -217,7 +217,7 @@ copy_pool(const struct options *o, const char *pool)
 		if (fleet_has_keys(&c.fleet, i))
 			start_copy(&c.fleet, i, pool);
 	while (poll_nodes(&c)) {
-		if (patience_is_over(&patience, (uint64_t)c.items))
+		if (time_limit_is_over(&time_limit, (uint64_t)c.items))
 			die(STATUS_REFUSED,
 			    "the copy has not ended within the time of --wait, and continues; watch it with ringctl regions");
 		if (monotonic_ms() >= tell_at) {
@@ -228,7 +228,7 @@ copy_pool(const struct options *o, const char *pool)
 	}
 	fleet_fini(&c.fleet);
 	return json_pack("{s:s, s:I, s:f}", "pool", pool, "copied_items", (json_int_t)c.items,
-	    "seconds", (double)(monotonic_ms() - patience.begun) / 1000);
+	    "seconds", (double)(monotonic_ms() - time_limit.begun) / 1000);
 }
 
 json_t *

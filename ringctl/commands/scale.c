@@ -11,7 +11,7 @@
 #include "ringctl/commands/attempt.h"
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/room.h"
-#include "ringctl/patience.h"
+#include "ringctl/time_limit.h"
 
 #define POLL_MS    200u
 #define TELL_MS    5000u
@@ -328,7 +328,7 @@ static void
 reach_count(struct scale *s, const struct options *o)
 {
 	const uint64_t begun = monotonic_ms();
-	struct patience patience = patience_begin(o, o->job_wait);
+	struct time_limit time_limit = time_limit_begin(o, o->job_wait);
 	uint64_t tell_at = TELL_MS;
 	uint64_t planned = UINT64_MAX; /* an epoch in which the right job was running */
 	struct view v;
@@ -349,8 +349,8 @@ reach_count(struct scale *s, const struct options *o)
 			break;
 		if (is_blocked(s, &v) || (are_dispensable(&v) && waited >= DOWN_MS))
 			give_up(s, o, &v);
-		if (patience_with_nodes_is_over(&patience))
-			die(STATUS_CATCHING_UP, "after %d s, %s", patience_seconds(&patience),
+		if (time_limit_with_nodes_is_over(&time_limit))
+			die(STATUS_CATCHING_UP, "after %d s, %s", time_limit_seconds(&time_limit),
 			    describe(s, &v));
 		if (waited >= tell_at) {
 			(void)fprintf(stderr, "ringctl: waiting: %s (%lld keys to hand over)\n",

@@ -17,7 +17,7 @@
 #include "cluster/changes.h"
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/room.h"
-#include "ringctl/patience.h"
+#include "ringctl/time_limit.h"
 
 #define POLL_MS     50
 #define OFFER_MS    2000u  /* between offers of one step: see server/membership/repair/replace.h */
@@ -31,7 +31,7 @@ struct steps {
 	struct topology *wanted; /* the request, without the marks of unfinished steps */
 	struct topology *goal;   /* the same without any marks */
 	struct map_set moving;   /* see job_next_unvoted */
-	struct patience patience;
+	struct time_limit time_limit;
 };
 
 static struct topology *
@@ -301,10 +301,10 @@ is_complete(const struct steps *s, char *text)
 static void
 keep_waiting(struct steps *s, const char *text, uint64_t *tell)
 {
-	if (patience_with_nodes_is_over(&s->patience))
+	if (time_limit_with_nodes_is_over(&s->time_limit))
 		die(STATUS_CATCHING_UP,
 		    "the change is incomplete after %d s: still waiting for %s. Repeat the command to continue",
-		    patience_seconds(&s->patience), text);
+		    time_limit_seconds(&s->time_limit), text);
 	if (monotonic_ms() >= *tell) {
 		(void)fprintf(stderr, "ringctl: waiting for %s\n", text);
 		*tell = monotonic_ms() + TELL_MS;
@@ -391,7 +391,7 @@ steps_run(struct steps *s, enum status *status)
 	advice_on_change(s->o, s->now, s->goal, NULL);
 	if (s->o->dry_run)
 		return dry_run_result(s->wanted, &plan);
-	s->patience = patience_begin(s->o, s->o->job_wait);
+	s->time_limit = time_limit_begin(s->o, s->o->job_wait);
 	if (topology_replaced(s->now) > 0)
 		offer(s, s->now);
 	while (await_step(s)) {

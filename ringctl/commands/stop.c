@@ -11,7 +11,7 @@
 #include "base/quantity.h"
 #include "base/text_file.h"
 #include "ringctl/commands/stop_pod.h"
-#include "ringctl/patience.h"
+#include "ringctl/time_limit.h"
 
 #define POLL_MS  100u
 #define TELL_MS  60000u
@@ -29,7 +29,7 @@ struct stop {
 	const struct options *o;
 	uint64_t begun, delay_ends, hurries_at, deadline;
 	bool gives_up; /* there is no deadline, so PATIENCE applies */
-	struct patience patience;
+	struct time_limit time_limit;
 	struct stop_request request;
 	struct stop_pod pod;
 
@@ -74,8 +74,8 @@ plan(struct stop *s)
 	s->hurries_at = s->deadline = NEVER;
 	s->gives_up = limit == NEVER;
 	if (limit == NEVER) {
-		s->patience = patience_begin(o, o->wait);
-		s->patience.end += s->delay_ends - s->begun;
+		s->time_limit = time_limit_begin(o, o->wait);
+		s->time_limit.end += s->delay_ends - s->begun;
 		return;
 	}
 	s->deadline = s->begun + limit;
@@ -209,7 +209,7 @@ await_verdict(struct stop *s)
 		if (is_fresh && (s->o->dry_run || answer_has(s, "stop_allowed")))
 			return;
 		if (is_fresh && reason != NULL) {
-			if (s->gives_up && patience_with_nodes_is_over(&s->patience))
+			if (s->gives_up && time_limit_with_nodes_is_over(&s->time_limit))
 				return;
 			tell_reason(s, reason);
 		}

@@ -1,14 +1,14 @@
 /* server/replicate/shared_walk.h: one circular walk over the store for all rounds of this node.
  *
  * A round needs to see every item once for its digests, and once more for its lists. Each of these
- * is a *pass*. A pass joins the others at the step that they have reached, and ends when the walk
+ * is a *pass*. A pass joins the other passes at the step that they have reached, and ends when the walk
  * returns to that step. Any worker claims the next span (span.h), and visits it for all passes that
  * are at that step. So 40 resyncs cost little more than one, and every worker does a share.
  *
  * A pass that lists keys gets them in a queue, which its session empties as fast as the peer
  * compares them. The walk waits while a queue is full, because passes that part ways need a walk
- * each. But one slow or hung peer must not hold up the others, so a pass has only a limited credit
- * of waiting time. Then the others go on without it, and it continues from its own step.
+ * each. But one slow or hung peer must not hold up all resyncs, so a pass has only a limited credit
+ * of waiting time. Then the walk leaves it behind, and it continues from its own step.
  *
  * A worker visits a span only for passes whose sessions have the same placement as it has.
  *

@@ -1,5 +1,5 @@
-/* ringctl/patience.c: see patience.h. */
-#include "ringctl/patience.h"
+/* ringctl/time_limit.c: see time_limit.h. */
+#include "ringctl/time_limit.h"
 
 #include <sys/param.h>
 
@@ -7,12 +7,12 @@
 
 #define LOOKS 20u /* within a limit */
 
-struct patience
-patience_begin(const struct options *o, int seconds)
+struct time_limit
+time_limit_begin(const struct options *o, int seconds)
 {
 	const uint64_t now = monotonic_ms(), limit = (uint64_t)seconds * 1000;
 
-	return (struct patience){.o = o,
+	return (struct time_limit){.o = o,
 	    .begun = now,
 	    .limit = limit,
 	    .end = now + limit,
@@ -20,7 +20,7 @@ patience_begin(const struct options *o, int seconds)
 }
 
 bool
-patience_is_over(struct patience *p, uint64_t count)
+time_limit_is_over(struct time_limit *p, uint64_t count)
 {
 	if (count != p->count && !p->o->has_wait)
 		p->end = MAX(p->end, monotonic_ms() + p->limit);
@@ -29,7 +29,7 @@ patience_is_over(struct patience *p, uint64_t count)
 }
 
 int
-patience_seconds(const struct patience *p)
+time_limit_seconds(const struct time_limit *p)
 {
 	return (int)((p->end - p->begun) / 1000);
 }
@@ -37,7 +37,7 @@ patience_seconds(const struct patience *p)
 /* A node that comes or goes changes the sum of the resyncs too, which is no progress. Neither is a load
  * that has begun again, until it gets further than before. */
 static bool
-have_nodes_advanced(struct patience *p)
+have_nodes_advanced(struct time_limit *p)
 {
 	const char *why;
 	struct topology *t;
@@ -68,10 +68,10 @@ have_nodes_advanced(struct patience *p)
 }
 
 bool
-patience_with_nodes_is_over(struct patience *p)
+time_limit_with_nodes_is_over(struct time_limit *p)
 {
 	if (p->o->has_wait || monotonic_ms() < p->look_at)
-		return patience_is_over(p, p->count);
+		return time_limit_is_over(p, p->count);
 	p->look_at = monotonic_ms() + p->limit / LOOKS;
-	return patience_is_over(p, p->count + have_nodes_advanced(p));
+	return time_limit_is_over(p, p->count + have_nodes_advanced(p));
 }
