@@ -89,6 +89,7 @@ EXTRA_DIST += \
 	bench/commands bench/command_workloads.py bench/tbl/commands.txt bench/tbl/unequal.txt \
 	bench/flash bench/flash_nodes.py \
 	bench/growth \
+	bench/recovery \
 	bench/tracking \
 	bench/hitratio \
 	bench/hotkeys \

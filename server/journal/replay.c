@@ -358,8 +358,8 @@ replay_batch_apply(struct replay *r, struct replay_batch *b, bool is_in_doubt)
 }
 
 /* A flush mark ends the batch, because an earlier record may move a tree out of its reach. */
-bool
-replay_batch_add(struct replay *r, struct replay_batch *b, const struct logfile_block *block,
+static ALWAYS_INLINE bool
+batch_add(struct replay *r, struct replay_batch *b, const struct logfile_block *block,
     struct slice *bytes)
 {
 	struct logfile_record *record = &b->records[b->count];
@@ -378,6 +378,13 @@ replay_batch_add(struct replay *r, struct replay_batch *b, const struct logfile_
 	return apply_flush_mark(r, block, record);
 }
 
+bool
+replay_batch_add(struct replay *r, struct replay_batch *b, const struct logfile_block *block,
+    struct slice *bytes)
+{
+	return batch_add(r, b, block, bytes);
+}
+
 static bool
 replay_records(struct replay *r, const struct logfile_block *block)
 {
@@ -386,7 +393,7 @@ replay_records(struct replay *r, const struct logfile_block *block)
 
 	batch.count = 0;
 	while (bytes.len > 0) {
-		if (!replay_batch_add(r, &batch, block, &bytes))
+		if (!batch_add(r, &batch, block, &bytes))
 			return false;
 		if (batch.count == REPLAY_BATCH || bytes.len == 0)
 			replay_batch_apply(r, &batch, r->ahead->at_end);
