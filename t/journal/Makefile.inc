@@ -30,7 +30,7 @@ t_journal_test_groups_SOURCES = t/journal/test_groups.c $(JOURNAL_RIG)
 t_journal_test_groups_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_append
 t_journal_test_parallel_SOURCES = t/journal/test_parallel.c $(JOURNAL_RIG)
 t_journal_test_parallel_LDADD = $(LIBS_JOURNAL)
-t_journal_test_parallel_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=lanes_defer,--wrap=crew_exclude
+t_journal_test_parallel_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=lanes_defer,--wrap=crew_exclude,--wrap=crew_run
 t_journal_test_large_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_position
 t_journal_test_journal_SOURCES = t/journal/test_journal.c t/journal/cases.h $(JOURNAL_RIG)
 t_journal_test_large_SOURCES = t/journal/test_large.c $(JOURNAL_RIG)

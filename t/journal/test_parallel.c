@@ -46,6 +46,7 @@ static struct random_state chance;
 static struct sim_disk crashed;
 static uint32_t unreadable_from; /* the offset in each segment; 0 = none */
 static uint64_t deferred, serial, exclusions;
+static bool runs_out_of_memory;
 
 static uint32_t
 below(uint64_t n)
@@ -55,15 +56,17 @@ below(uint64_t n)
 
 /* ---------------------------------------------------------------- hooks */
 
-bool __real_lanes_defer(struct replay *r, const struct logfile_block *block);
-bool __wrap_lanes_defer(struct replay *r, const struct logfile_block *block);
+bool __real_lanes_defer(struct replay *r, const struct logfile_block *block, uint32_t time);
+bool __wrap_lanes_defer(struct replay *r, const struct logfile_block *block, uint32_t time);
 void __real_crew_exclude(void);
 void __wrap_crew_exclude(void);
+void __real_crew_run(struct crew *c, size_t count, crew_task *task, void *context);
+void __wrap_crew_run(struct crew *c, size_t count, crew_task *task, void *context);
 
 bool
-__wrap_lanes_defer(struct replay *r, const struct logfile_block *block)
+__wrap_lanes_defer(struct replay *r, const struct logfile_block *block, uint32_t time)
 {
-	const bool is_deferred = __real_lanes_defer(r, block);
+	const bool is_deferred = __real_lanes_defer(r, block, time);
 
 	deferred += is_deferred;
 	serial += !is_deferred;
@@ -78,6 +81,16 @@ __wrap_crew_exclude(void)
 	__real_crew_exclude();
 	if (was_sharing)
 		exclusions++;
+}
+
+/* The worst that a lane without memory can do to the others: overdraft_make_room moves the clock as
+ * far as it may, before they have begun. */
+void
+__wrap_crew_run(struct crew *c, size_t count, crew_task *task, void *context)
+{
+	if (runs_out_of_memory && rig.store->overdraft.time > store_clock(rig.store))
+		store_clock_set(rig.store, rig.store->overdraft.time);
+	__real_crew_run(c, count, task, context);
 }
 
 static ssize_t (*read_simulated)(struct journal_disk *, int, char *, size_t, uint64_t);
@@ -316,6 +329,32 @@ compare_journal(enum variant variant)
 	rig_fini(&rig);
 }
 
+/* The three writes are in three blocks, which the lanes replay together. */
+static void
+keep_a_touched_item(void)
+{
+	const uint64_t before = deferred;
+
+	begin(PLAIN);
+	rig_start(&rig);
+	rig_pass(&rig, SECOND_US);
+	rig_set(&rig, 1, (struct rig_item){.id = 1, .size = 10, .ttl = 3});
+	rig_sync(&rig);
+	rig_pass(&rig, SECOND_US);
+	rig_touch(&rig, 1, 1000);
+	rig_sync(&rig);
+	rig_pass(&rig, 4 * SECOND_US);
+	rig_set(&rig, 2, (struct rig_item){.id = 2, .size = 10});
+	rig_sync(&rig);
+	rig.store_options.load_threads = 2;
+	runs_out_of_memory = true;
+	rig_restart(&rig, RIG_STOP);
+	runs_out_of_memory = false;
+	ASSERT(deferred >= before + 3);
+	ASSERT(rig_get(&rig, 1).id == 1);
+	rig_fini(&rig);
+}
+
 /* ---------------------------------------------------------------- memory files */
 
 /* A digest of all queues, with those of the subclasses in a row. */
@@ -408,6 +447,7 @@ main(void)
 	random_init(&chance);
 	(void)snprintf(path, sizeof(path), "./test_parallel.%ld.mem", (long)getpid());
 	(void)snprintf(meta, sizeof(meta), "%s.meta.new", path);
+	keep_a_touched_item();
 	for (unsigned run = 0; run < RUNS; run++) {
 		for (enum variant variant = PLAIN; variant < VARIANTS; variant++)
 			compare_journal(variant);
