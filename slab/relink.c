@@ -40,6 +40,19 @@ struct relink {
 	bool is_unsound;
 };
 
+void
+load_pass_report(
+    const struct store *st, unsigned member, enum load_pass pass, size_t page, size_t pages)
+{
+	/* Sixteenths of the usual time of a load that are over when a pass begins. */
+	static const size_t begins[] = {[PASS_CHECK] = 0, [PASS_INDEX] = 4, [PASS_FREE] = 15, 16};
+	const uint64_t done = begins[pass] * (pages - page) + begins[pass + 1] * page;
+
+	if (member == 0 && st->options.on_load != NULL)
+		st->options.on_load(st->options.load_context, (done << st->page_shift) / 16,
+		    (uint64_t)pages << st->page_shift);
+}
+
 /* ---------------------------------------------------------------- chunks */
 
 /* Notes that chunk N of PAGE was reached; true = it was reached before. REACHED has a bit for each
@@ -107,7 +120,7 @@ free_unreached(void *context, size_t number, unsigned member)
 	const struct slab_class *c = &st->classes[st->page_class[page]];
 	const size_t first = (size_t)page * st->classes[1].per_page;
 
-	(void)member;
+	load_pass_report(st, member, PASS_FREE, page, st->pages_made);
 	for (uint32_t n = st->pages[page].carved; c->id != 0 && n-- > 0;)
 		if (!(r->reached[(first + n) / 64] >> (first + n) % 64 & 1))
 			chunk_free(st, page_chunk(st, page, c, n));
@@ -321,6 +334,7 @@ page_load(void *context, size_t number, unsigned member)
 	struct queue *parts[2] = {NULL, NULL};
 	uint64_t counts[2] = {0, 0}, balance = 0;
 
+	load_pass_report(st, member, PASS_INDEX, page, st->pages_made);
 	for (uint32_t n = 0; c->id != 0 && n < st->pages[page].carved; n++) {
 		const uint32_t ref = page_chunk(st, page, c, n);
 		const struct item *it = item_at(st, ref);

@@ -18,6 +18,13 @@ saved_id(const struct store *st, const struct slab_class *c)
 	return c->slot * st->nclasses + c->number;
 }
 
+/* The passes of a load over all pages, in their order. */
+enum load_pass { PASS_CHECK, PASS_INDEX, PASS_FREE };
+
+/* For a crew's task: reports to store_options.on_load that PASS has reached PAGE of PAGES. */
+void load_pass_report(
+    const struct store *st, unsigned member, enum load_pass pass, size_t page, size_t pages);
+
 /* Links the items of MORE behind those of the saved queue TO. MORE cannot be used afterwards. */
 void queue_join(const struct store *st, struct queue *to, const struct queue *more);
 

@@ -470,6 +470,7 @@ meta_check(const struct store *st, struct meta *m)
 struct sums {
 	const struct store *store;
 	const struct meta_page *pages;
+	uint32_t count;
 	bool differ; /* atomic */
 };
 
@@ -480,7 +481,7 @@ page_check(void *context, size_t page, unsigned member)
 	const struct meta_page *p = &s->pages[page];
 	const size_t bytes = (size_t)p->carved * saved_class(s->store, p->slab_class)->chunk_size;
 
-	(void)member;
+	load_pass_report(s->store, member, PASS_CHECK, page, s->count);
 	if (p->slab_class != 0 && !load_relaxed(&s->differ) &&
 	    page_sum(s->store, (uint32_t)page, bytes) != p->sum)
 		store_relaxed(&s->differ, true);
@@ -489,7 +490,7 @@ page_check(void *context, size_t page, unsigned member)
 static const char *
 pages_check(struct store *st, struct crew *crew, const struct meta *m)
 {
-	struct sums sums = {st, m->pages, false};
+	struct sums sums = {st, m->pages, m->head->pages, false};
 
 	if (!reserve_grow(&st->arena, ((size_t)m->head->pages << st->page_shift) + READ_MARGIN))
 		return "the memory file cannot be mapped";

@@ -67,6 +67,10 @@ struct store_options {
 	bool
 	    has_sections; /* store_save will be given sections: reserve STORE_SECTIONS_ROOM for them */
 	uint64_t wall;    /* with a memory file: the wall clock, in seconds */
+	/* store_new calls this, unless NULL, in its own thread while it loads the memory file. DONE
+	 * rises towards TOTAL, the bytes of the saved pages. It must not use the store. */
+	void (*on_load)(void *context, uint64_t done, uint64_t total);
+	void *load_context;
 };
 
 #endif

@@ -198,8 +198,7 @@ remedy_for_down(const struct facts *f, unsigned node, struct buffer *text)
 	buffer_printf(text, "%.*s is down%s", (int)name.len, name.ptr,
 	    has_failed_over ? " and has failed over" : "");
 	if (f->nodes[node].load_total_bytes > 0)
-		buffer_printf(
-		    text, ". It is loading its journal; to wait for it, run: ringctl wait");
+		buffer_printf(text, ". It is loading its items; to wait for it, run: ringctl wait");
 	else if (has_failed_over && topology_is_durable(f->topology))
 		buffer_printf(
 		    text, ". Restart it, with an empty data directory if its disk is lost");

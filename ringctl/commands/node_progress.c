@@ -65,7 +65,7 @@ node_progress_append(json_t *trouble, char *text, size_t size)
 	if (progress == NULL)
 		return;
 	if (strcmp(string_in(progress, "work"), "load") == 0)
-		work = "the load of its journal";
+		work = "the load of its items";
 	else if (strcmp(string_in(progress, "work"), "pass") == 0)
 		work = "the current pass over its items";
 	if (number_in(progress, "seconds_left") > 0)

@@ -32,6 +32,7 @@ EXTRA_DIST += server/main/README.md server/main/redis_conf/README.md server/main
 
 bin_PROGRAMS += ringcached
 ringcached_SOURCES = \
+	server/main/load_report.c server/main/load_report.h \
 	server/main/main.c \
 	server/main/process.h \
 	server/main/process_check.c \

@@ -11,20 +11,15 @@
 #include <unistd.h>
 
 #include "base/log.h"
-#include "base/monotonic.h"
 #include "server/core/container.h"
-#include "server/http/http.h"
 #include "server/journal/journal.h"
 #include "server/journal/kept.h"
 #include "server/link/cluster.h"
 #include "server/main/daemon.h"
+#include "server/main/load_report.h"
 #include "server/main/process.h"
-#include "server/membership/status/advance.h"
 #include "server/settings/peak_memory.h"
 #include "server/settings/profile.h"
-
-#define LOOK_MS   100u  /* between two looks for a signal */
-#define REPORT_MS 2000u /* between two lines of progress */
 
 /* These settings suggest that the items exist nowhere else. */
 static void
@@ -133,90 +128,23 @@ close_journal(struct process *p)
 /* ---------------------------------------------------------------- loading */
 
 struct loading {
-	struct process *process;
-	uint64_t began_at, looked_at, reported_at;
-	uint64_t reported; /* bytes */
+	struct load_report report;
 	bool reload_wanted;
-
-	/* Probes get their answers from a server that has only a health state. */
-	struct server stand_in;
-	struct http *http;
 };
-
-static void
-describe(char text[HEALTH_REASON_MAX], uint64_t done, uint64_t total, uint64_t milliseconds)
-{
-	const double rate = (double)done / (double)(milliseconds + 1) * 1000;
-
-	(void)snprintf(text, HEALTH_REASON_MAX,
-	    "loading the journal: %.0f%% of %llu MB, %.0f MB/s, %.0f s left",
-	    100.0 * (double)done / (double)total, (unsigned long long)(total >> 20),
-	    rate / (1 << 20), (double)(total > done ? total - done : 0) / rate);
-}
-
-static void
-report(const char *progress)
-{
-	char status[HEALTH_REASON_MAX + 64];
-
-	log_notice("%s", progress);
-	(void)snprintf(status, sizeof(status), "STATUS=Not ready: %s", progress);
-	daemon_notify_status(status);
-}
-
-/* Those who wait for this node begin their time limits again. */
-static void
-announce(struct loading *l, uint64_t done, uint64_t total, uint64_t milliseconds)
-{
-	const double left = (double)(total > done ? total - done : 0);
-
-	if (done <= l->reported)
-		return;
-	l->reported = done;
-	daemon_notify_status(TAKE_OVER_TIME);
-	if (l->process->cluster != NULL && total > 0)
-		advance_announce_load(l->process->cluster, done, total,
-		    (uint64_t)(left / (double)done * (double)milliseconds / 1000) + 1);
-}
 
 static bool
 on_progress(void *context, uint64_t done, uint64_t total)
 {
 	struct loading *l = context;
-	struct health_report health = {HEALTH_STARTING, ""};
-	const uint64_t now = monotonic_ms();
+	struct process *p = l->report.process;
 	enum daemon_event event;
 
-	load_gate_advance(&l->process->load_gate, done, total);
-	if (now - l->looked_at < LOOK_MS)
+	load_gate_advance(&p->load_gate, done, total);
+	if (!load_report_advance(&l->report, done, total))
 		return true;
-	l->looked_at = now;
-	describe(health.reason, done, total, now - l->began_at);
-	health_set_cluster(&l->stand_in, &health);
-	if (now - l->reported_at >= REPORT_MS) {
-		l->reported_at = now;
-		report(health.reason);
-		announce(l, done, total, now - l->began_at);
-	}
-	event = daemon_next_event(l->process->signal_fd);
+	event = daemon_next_event(p->signal_fd);
 	l->reload_wanted |= event == DAEMON_RELOAD;
 	return event == DAEMON_NOTHING || event == DAEMON_RELOAD;
-}
-
-static void
-begin_answering(struct loading *l)
-{
-	struct process *p = l->process;
-	const struct health_report health = {HEALTH_STARTING, "loading the journal"};
-	int result;
-
-	if (p->http_listen == NULL || !journal_exists(p->journal))
-		return;
-	l->stand_in.settings = &p->settings;
-	l->stand_in.tls = p->tls;
-	health_set_cluster(&l->stand_in, &health);
-	if ((result = http_start_probes(&l->http, &l->stand_in, p->http_listen)) != 0)
-		log_warn("cannot answer health probes while loading: %s", strerror(-result));
 }
 
 static void
@@ -236,15 +164,13 @@ report_loaded(struct process *p)
 int
 load_journal(struct process *p)
 {
-	const uint64_t now = monotonic_ms();
-	struct loading l = {.process = p, .began_at = now, .looked_at = now, .reported_at = now};
+	struct loading l = {.reload_wanted = false};
 	int result;
 
 	daemon_notify(TAKE_OVER_TIME);
-	begin_answering(&l);
+	load_report_init(&l.report, p, "journal", journal_exists(p->journal));
 	result = journal_load(p->journal, p->store, on_progress, &l);
-	if (l.http != NULL)
-		http_stop(&l.http);
+	load_report_fini(&l.report);
 	if (l.reload_wanted)
 		(void)kill(getpid(), SIGHUP);
 	if (result == -EPERM) {

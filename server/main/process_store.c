@@ -14,6 +14,7 @@
 #include "server/core/container.h"
 #include "server/flash/flash.h"
 #include "server/main/daemon.h"
+#include "server/main/load_report.h"
 #include "server/main/process.h"
 #include "server/membership/membership.h"
 #include "server/pools/pools.h"
@@ -113,10 +114,21 @@ prepare_store(struct process *p)
 	return 0;
 }
 
+/* Signals wait for the end of the load, because only a store that is whole can be saved again. */
+static void
+on_progress(void *report, uint64_t done, uint64_t total)
+{
+	struct load_report *r = report;
+
+	if (load_report_advance(r, done, total))
+		load_gate_advance(&r->process->load_gate, done, total);
+}
+
 int
 open_store(struct process *p)
 {
 	struct store_options options;
+	struct load_report report;
 	const char *error = "";
 	int result;
 
@@ -130,8 +142,13 @@ open_store(struct process *p)
 	options.hash_seed = p->hash_seed;
 	if (options.memory_file != NULL)
 		allow_long_work(p);
+	options.on_load = on_progress;
+	options.load_context = &report;
+	load_report_init(&report, p, "memory file",
+	    options.memory_file != NULL && store_saved_format(options.memory_file) != 0);
 	store_thread_join();
 	result = store_new(&p->store, &options, &error);
+	load_report_fini(&report);
 	if (result != 0)
 		log_error("cannot create the item store: %s: %s", error, strerror(-result));
 	result = result == 0 ? prepare_store(p) : EXIT_FAILURE;

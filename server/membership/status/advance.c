@@ -258,7 +258,7 @@ advance_tell_load(const struct cluster *cl, uint64_t node_id, const struct stats
 	if (n.total == 0 || monotonic_ms() - n.at >= SHOWN_MS)
 		return;
 	STAT(load_done_bytes, GAUGE, "bytes", n.done,
-	    "part of its journal that the node has loaded");
-	STAT(load_total_bytes, GAUGE, "bytes", n.total, "size of that journal");
+	    "part of its journal or memory file that the node has loaded");
+	STAT(load_total_bytes, GAUGE, "bytes", n.total, "size of that file");
 	STAT(load_seconds_left, GAUGE, "seconds", n.seconds_left, "time that the load still needs");
 }

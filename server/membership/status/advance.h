@@ -4,7 +4,7 @@
  * each peer a notice: a FRAME_STATS without a reply, which earlier releases take for a question.
  *
  *	"advance"                          once a second from worker 0, while its resyncs advance
- *	"advance NODE DONE TOTAL SECONDS"  while it loads its journal: its id, bytes, and the time
+ *	"advance NODE DONE TOTAL SECONDS"  while it loads its items: its id, bytes, and the time
  *	                                   left. It has no links yet, and connects as an operator
  */
 #ifndef SERVER_MEMBERSHIP_STATUS_ADVANCE_H
