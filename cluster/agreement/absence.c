@@ -170,6 +170,16 @@ may_reconnect(const struct agreement *a, unsigned index, uint64_t now)
 	    (a->alone > 0 || (a->regained > a->quorate && now < a->regained + a->options.lease));
 }
 
+/* Whether --recover-wait, which begins again with each advance of a load, is still running. */
+static bool
+is_advancing(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
+{
+	const uint64_t advanced = agreement_peer(a, d->nodes[index].id)->advanced;
+
+	return !d->durable && advanced != 0 && now < advanced + a->options.save_wait &&
+	    absence_is_needed(a, d, index, now);
+}
+
 bool
 absence_is_awaited(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
 {
@@ -185,8 +195,11 @@ absence_is_awaited(struct agreement *a, const struct draft *d, unsigned index, u
 	    (now < last_sign + wait || now < a->regained + wait) &&
 	    absence_is_needed(a, d, index, now))
 		return true;
+	if (absence_is_leaving(a, index) && is_advancing(a, d, index, now))
+		return true;
 	if (a->options.recover_wait == 0 ||
-	    (a->quorate != 0 && now >= a->quorate + a->options.recover_wait))
+	    (a->quorate != 0 && now >= a->quorate + a->options.recover_wait &&
+		!is_advancing(a, d, index, now)))
 		return false;
 	return peer->heard == 0 ||
 	    (!peer->resumed && peer->incarnation != a->voter.vote.map->incarnations[index] &&

@@ -250,7 +250,7 @@ void agreement_leave(struct agreement *a, uint64_t now);
 /* A node is still loading its log, so RECOVER_WAIT and SAVE_WAIT begin again. */
 void agreement_wait_again(struct agreement *a, uint64_t now);
 
-/* NODE has advanced with the load of its log, or with a resync, so the wait for it begins again. */
+/* NODE has advanced with the load of its items, or with a resync, so the wait for it begins again. */
 void agreement_peer_advances(struct agreement *a, uint64_t node, uint64_t now);
 
 /* The server has released what it was asked to, for the map with this digest. */

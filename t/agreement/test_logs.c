@@ -148,6 +148,22 @@ the_wait_for_logs_ends(void **state)
 	assembly_end(&all);
 }
 
+/* The N HOLDERS keep their keys while their loads advance, and for one wait more. */
+static void
+load_and_hang(const uint16_t *holders, unsigned n)
+{
+	for (unsigned ms = 0; ms < 3 * LOG_WAIT_MS; ms += 2000) {
+		assembly_run(&all, 2000);
+		for (struct assembly_node *node = all.nodes; node < all.nodes + all.count; node++)
+			for (unsigned i = 0; i < n && node->keeper; i++)
+				agreement_peer_advances(
+				    &node->agreement, all.nodes[holders[i]].id, node->clock);
+	}
+	assembly_run(&all, LOG_WAIT_MS - 1000);
+	assert_true(no_log_is_void());
+	(void)assembly_settle(&all, 3000);
+}
+
 /* The same, but the holders are loading their logs, and then hang. */
 static void
 the_wait_counts_from_the_last_advance(void **state)
@@ -160,16 +176,7 @@ the_wait_counts_from_the_last_advance(void **state)
 	n = find_spare_holders(holders);
 	for (unsigned i = 0; i < n; i++)
 		assembly_crash(&all, holders[i]);
-	for (unsigned ms = 0; ms < 3 * LOG_WAIT_MS; ms += 2000) {
-		assembly_run(&all, 2000);
-		for (struct assembly_node *node = all.nodes; node < all.nodes + all.count; node++)
-			for (unsigned i = 0; i < n && node->keeper; i++)
-				agreement_peer_advances(
-				    &node->agreement, all.nodes[holders[i]].id, node->clock);
-	}
-	assembly_run(&all, LOG_WAIT_MS - 1000);
-	assert_true(no_log_is_void());
-	(void)assembly_settle(&all, 3000);
+	load_and_hang(holders, n);
 	assembly_end(&all);
 }
 
@@ -205,6 +212,44 @@ a_second_stop_voids_no_memory_file(void **state)
 			assembly_start(&all, holders[i], true);
 	}
 	(void)assembly_settle(&all, 5000);
+	assembly_end(&all);
+}
+
+static void
+the_wait_for_a_memory_file_counts_from_the_last_advance(void **state)
+{
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+	unsigned n;
+
+	(void)state;
+	begin_with_logs(9);
+	n = find_spare_holders(holders);
+	stop_with_memory_files(holders, n);
+	load_and_hang(holders, n);
+	assembly_end(&all);
+}
+
+/* The other nodes have forgotten that the holders stopped cleanly. */
+static void
+it_does_so_after_a_full_restart(void **state)
+{
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+	bool is_late[TOPOLOGY_NODES_MAX] = {false};
+	unsigned n;
+
+	(void)state;
+	begin_with_logs(9);
+	n = find_spare_holders(holders);
+	for (unsigned i = 0; i < n; i++)
+		is_late[holders[i]] = true;
+	for (unsigned i = 0; i < all.count; i++)
+		assembly_kill(&all, i);
+	for (unsigned i = 0; i < all.count; i++) {
+		if (!is_late[i])
+			assembly_start(&all, i, true);
+		all.nodes[i].agreement.options.logs = false;
+	}
+	load_and_hang(holders, n);
 	assembly_end(&all);
 }
 
@@ -341,6 +386,8 @@ main(int argc, char **argv)
 	    cmocka_unit_test(the_wait_for_logs_ends),
 	    cmocka_unit_test(the_wait_counts_from_the_last_advance),
 	    cmocka_unit_test(a_second_stop_voids_no_memory_file),
+	    cmocka_unit_test(the_wait_for_a_memory_file_counts_from_the_last_advance),
+	    cmocka_unit_test(it_does_so_after_a_full_restart),
 	    cmocka_unit_test(a_long_refill_voids_no_log),
 	    cmocka_unit_test(a_refill_delays_no_failover_of_a_bystander),
 	    cmocka_unit_test(a_node_with_an_old_file_follows_the_newest_map),

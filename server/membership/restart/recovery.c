@@ -2,6 +2,7 @@
 #include "server/membership/restart/recovery.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/atomics.h"
 #include "base/log.h"
@@ -12,6 +13,7 @@
 #include "server/membership/restart/logged.h"
 #include "server/membership/restart/lone.h"
 #include "server/membership/restart/recovery_impl.h"
+#include "server/membership/status/advance.h"
 #include "server/region/region.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/position_table.h"
@@ -545,11 +547,13 @@ recovery_tick(struct membership_thread *t)
 	struct recovery *r = cl->recovery;
 	const struct settings *s = cl->server->settings;
 	const uint64_t now = monotonic_ms();
+	uint64_t since;
 	bool overdue;
 
 	if (r == NULL)
 		return;
-	overdue = now - r->begun >= s->recover_wait * UINT64_C(1000) + AHEAD_MS;
+	since = s->recover_wait > 0 ? MAX(r->begun, advance_last_load(cl)) : r->begun;
+	overdue = now >= since + s->recover_wait * UINT64_C(1000) + AHEAD_MS;
 	if (topology_is_durable(cl->topology))
 		recovery_tick_durable(t);
 	else if (r->logged != NULL)
