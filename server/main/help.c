@@ -321,7 +321,7 @@ static const char man_tail[] =
     ".B SIGTERM, SIGINT\n"
     "Shut down. With automatic failover, a cluster node first hands its keys over to other nodes, waiting\n"
     "up to \\-\\-peer\\-timeout, and answers the requests that it has received.\n"
-    "It waits for a peer that is still resyncing its items, until no resync has advanced for 4 minutes. With \\-e it waits 6 seconds.\n"
+    "It waits for a peer that is still resyncing its items, until no resync has advanced for 4 minutes. With \\-e it waits 6 seconds, except under systemd.\n"
     ".TP\n"
     ".B SIGUSR1\n"
     "Shut down gracefully, after answering the requests already received. A cluster node also waits for forwarded\n"

@@ -153,7 +153,9 @@ accept_clients(struct process *p, int wake_fd)
 static void
 leave_cluster(struct process *p)
 {
-	int left = p->cluster != NULL ? membership_leave(p->cluster, p->settings.peer_timeout) : -1;
+	int left = p->cluster != NULL
+	    ? membership_leave(p->cluster, p->settings.peer_timeout, daemon_is_notified())
+	    : -1;
 
 	if (left < 0)
 		return;

@@ -173,9 +173,9 @@ membership_begin_alone(struct cluster *cl, uint64_t seconds)
 }
 
 int
-membership_leave(struct cluster *cl, unsigned milliseconds)
+membership_leave(struct cluster *cl, unsigned milliseconds, bool has_time)
 {
-	return thread_is_sidecar(cl->thread) ? -1 : leave_begin(cl->thread, milliseconds);
+	return thread_is_sidecar(cl->thread) ? -1 : leave_begin(cl->thread, milliseconds, has_time);
 }
 
 void

@@ -69,8 +69,9 @@ typedef void membership_whole(struct server *server, bool whole);
 void membership_tell(struct cluster *cluster, membership_whole *whole);
 
 /* Has others own the keys of this node, which is about to end, while its workers run. Returns a descriptor that is readable when
- * that is so, or after MILLISECONDS; -1 where nobody can own them. */
-int membership_leave(struct cluster *cluster, unsigned milliseconds);
+ * that is so, or after MILLISECONDS; -1 where nobody can own them. HAS_TIME: the service manager extends its timeout
+ * on request, so a long wait cannot cost the memory file. */
+int membership_leave(struct cluster *cluster, unsigned milliseconds, bool has_time);
 
 /* Whether the replicas get the last writes only if the workers stop gracefully. */
 bool membership_needs_drain(const struct cluster *cluster);

@@ -305,7 +305,7 @@ whole_stop(struct whole *a, unsigned node)
 	a->current = n;
 	/* Otherwise the thread counts as not started, which lets any thread act for it. */
 	n->cluster->thread->started = true;
-	n->leave_fd = membership_leave(n->cluster, n->m.settings.peer_timeout);
+	n->leave_fd = membership_leave(n->cluster, n->m.settings.peer_timeout, false);
 	n->cluster->thread->started = false;
 	if (n->leave_fd >= 0)
 		enter_phase(n, WHOLE_LEAVES);

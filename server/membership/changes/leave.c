@@ -36,12 +36,13 @@
 #define CLIENTS_MOVE_MS 1200u
 
 int
-leave_begin(struct membership_thread *t, unsigned milliseconds)
+leave_begin(struct membership_thread *t, unsigned milliseconds, bool has_time)
 {
 	if (!t->started || halt_is_stopping(t->cluster) ||
 	    (!votes_rule(t->cluster) && !replicate_peer_catches_up(t->cluster)))
 		return -1;
 	t->leave.limit = milliseconds < LEAVE_MS ? milliseconds : LEAVE_MS;
+	t->leave.has_time = has_time;
 	store_release(&t->leave.begun, monotonic_ms());
 	return t->leave.fd;
 }
@@ -121,7 +122,7 @@ end_of_peer_wait(const struct membership_thread *t, uint64_t begun)
 	const struct cluster *cl = t->cluster;
 	const struct votes_figures votes = votes_figures(cl);
 
-	if (cl->server->settings->memory_file != NULL ||
+	if ((cl->server->settings->memory_file != NULL && !t->leave.has_time) ||
 	    (votes_rule(cl) && 2 * votes.voters_heard <= votes.voters) ||
 	    !thread_reaches_primaries(t) || topology_awaited(cl->topology) > 0)
 		return begun + PEER_WAIT_SHORT_MS;

@@ -23,6 +23,7 @@ struct membership_thread;
 struct leave {
 	uint64_t begun;         /* atomic: as monotonic_ms; 0 = the node goes on */
 	unsigned limit;         /* milliseconds for the handover; written before BEGUN */
+	bool has_time;          /* see membership_leave; likewise */
 	uint64_t until;         /* the deadline of the handover; 0 = it has not begun */
 	bool delayed;           /* the log has reported that the node waits for a peer */
 	bool had_clients;       /* such clients have been sent to this node */
@@ -32,7 +33,7 @@ struct leave {
 };
 
 /* See membership_leave. For the owner of the process. */
-int leave_begin(struct membership_thread *t, unsigned milliseconds);
+int leave_begin(struct membership_thread *t, unsigned milliseconds, bool has_time);
 
 /* Goes on, every 20 ms. The cluster's thread. */
 void leave_tick(struct membership_thread *t);
