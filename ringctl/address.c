@@ -119,6 +119,8 @@ has_default_port(const char *list)
 const char *
 address_hint(const struct options *o, const char *why)
 {
+	if (why == client_no_reply)
+		return ". If the server is loading its items, its log and systemctl status show the time left";
 	if (strcmp(why, strerror(ECONNREFUSED)) != 0 && strcmp(why, "timed out") != 0)
 		return "";
 	if (!o->has_server)

@@ -189,6 +189,9 @@ const char *secure_failure(const struct channel *s, const char *otherwise);
 /* Whether a server that gave no answer for the reason WHY may give one to who has the secret. */
 bool client_needs_secret(const char *why);
 
+/* The reason if a server has accepted the connection, and has not answered in time. */
+extern const char client_no_reply[];
+
 /* Whether WHY will not change by waiting: the server answers, and does not do what it is asked for. */
 extern const char client_no_member[], client_refused[], client_denied[], client_needs_user[];
 extern const char client_disabled[], client_rejected[], client_unsupported[];

@@ -37,6 +37,7 @@ static const char client_crowded[] = CROWDED, client_crowded_redis[] = CROWDED;
 static const char client_silent[] =
     "the server closed the connection without a reply. If it uses TLS, add --tls or use rediss://. If it accepts only the binary protocol (-S), use "
     "--secret=FILE with the cluster secret";
+const char client_no_reply[] = "timed out waiting for a complete reply";
 static const char client_timed_out[] = "timed out";
 static const char client_only_redis[] =
     "this port speaks only the Redis protocol. ringctl needs a Ringcache port that accepts memcached's "
@@ -98,9 +99,8 @@ explain_long_work(struct session *s, int error)
 static const char *
 explain_single_request(struct session *s, int error)
 {
-	return secure_failure(&s->channel,
-	    error == 0 && s->awaits_reply ? client_silent
-					  : "timed out waiting for a complete reply");
+	return secure_failure(
+	    &s->channel, error == 0 && s->awaits_reply ? client_silent : client_no_reply);
 }
 
 static const struct session_kind long_work = {REPLY_LINE_MAX, UINT64_MAX, explain_long_work};

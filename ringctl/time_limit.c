@@ -1,11 +1,16 @@
 /* ringctl/time_limit.c: see time_limit.h. */
 #include "ringctl/time_limit.h"
 
+#include <errno.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "ringctl/ringctl.h"
 
 #define LOOKS 20u /* within a limit */
+
+/* A load that no peer reports counts as progress for so long. That is 256 GB from a slow disk. */
+#define UNSEEN_LOAD_MS (UINT64_C(8192) * 1000)
 
 struct time_limit
 time_limit_begin(const struct options *o, int seconds)
@@ -34,6 +39,35 @@ time_limit_seconds(const struct time_limit *p)
 	return (int)((p->end - p->begun) / 1000);
 }
 
+static bool
+refuses(const struct options *o, struct address a, uint16_t port)
+{
+	struct options plain = *o;
+	struct channel channel;
+	const char *why;
+
+	plain.cert = NULL;
+	a.peer_port = port;
+	if (!secure_open_peer(&channel, &plain, &a, &why))
+		return strcmp(why, strerror(ECONNREFUSED)) == 0;
+	channel_close(&channel);
+	return false;
+}
+
+/* A node opens its client port before it loads, and its peer port afterwards. Waiting clients may
+ * have filled the backlog of the first. */
+static bool
+is_server_loading(const struct options *o)
+{
+	struct slice list = slice_of_string(o->server);
+	struct address a;
+
+	while (address_next(&list, &a))
+		if (a.peer_port != 0 && refuses(o, a, a.peer_port) && !refuses(o, a, a.port))
+			return true;
+	return false;
+}
+
 /* A node that comes or goes changes the sum of the resyncs too, which is no progress. Neither is a load
  * that has begun again, until it gets further than before. */
 static bool
@@ -47,7 +81,7 @@ have_nodes_advanced(struct time_limit *p)
 	bool advances = false;
 
 	if (stats == NULL)
-		return false;
+		return monotonic_ms() - p->begun < UNSEEN_LOAD_MS && is_server_loading(p->o);
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct slice name = topology_node_name(t, i);
 		const char *resync = node_figure(stats, name, "resync_progress");

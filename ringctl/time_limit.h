@@ -18,14 +18,14 @@ struct time_limit {
 	uint64_t count;                      /* see time_limit_is_over */
 	uint64_t work;                       /* the sum of the nodes' resyncs at the last look */
 	unsigned nodes;                      /* that have reported it */
-	uint64_t loaded[TOPOLOGY_NODES_MAX]; /* the most bytes of its journal, by node */
+	uint64_t loaded[TOPOLOGY_NODES_MAX]; /* the most bytes of a load, by node */
 };
 
 /* SECONDS is o->wait or o->job_wait. */
 struct time_limit time_limit_begin(const struct options *o, int seconds);
 
 /* Whether the time is over. Loads and resyncs of any node count as progress, so this asks
- * o->server now and then. */
+ * o->server now and then. While o->server itself loads, it is assumed to advance, for over two hours. */
 bool time_limit_with_nodes_is_over(struct time_limit *p);
 
 /* The same for work of which the caller has a COUNT, which changes with each progress. */

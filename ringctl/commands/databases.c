@@ -13,6 +13,7 @@
 #include "cluster/compat_state.h"
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
+#include "ringctl/time_limit.h"
 
 #define POLL_MS     5
 #define REOFFER_MS  250u
@@ -179,10 +180,16 @@ offer_step(struct change *c, bool resumes)
 	c->offered_at = monotonic_ms();
 }
 
-static uint64_t
-deadline(const struct change *c)
+/* A node counts its keys in the scan after a topology change. Once Ctrl-C is pending, the progress of
+ * that scan no longer extends the limit. */
+static bool
+is_overdue(struct time_limit *limit)
 {
-	return monotonic_ms() + (uint64_t)c->o->wait * 1000;
+	sigset_t pending;
+
+	if (sigpending(&pending) == 0 && sigismember(&pending, SIGINT) == 1)
+		return time_limit_is_over(limit, limit->count);
+	return time_limit_with_nodes_is_over(limit);
 }
 
 /* Ends the pause if possible, and reports the problem. */
@@ -207,11 +214,11 @@ give_up(struct change *c)
 
 /* Waits until all nodes are ready for the next step. */
 static void
-await_nodes(struct change *c, uint64_t end)
+await_nodes(struct change *c, struct time_limit *limit)
 {
 	enum finding finding;
 
-	while ((finding = survey(c)) == FOUND_LATE && monotonic_ms() < end)
+	while ((finding = survey(c)) == FOUND_LATE && !is_overdue(limit))
 		rest(POLL_MS);
 	if (finding != FOUND_READY)
 		give_up(c);
@@ -221,14 +228,14 @@ await_nodes(struct change *c, uint64_t end)
 static void
 take_steps(struct change *c)
 {
-	const uint64_t end = deadline(c);
+	struct time_limit limit = time_limit_begin(c->o, c->o->wait);
 	sigset_t interrupt, before;
 
 	(void)sigemptyset(&interrupt);
 	(void)sigaddset(&interrupt, SIGINT);
 	(void)pthread_sigmask(SIG_BLOCK, &interrupt, &before);
-	for (await_nodes(c, end); !is_switched(c) || paused_of(c) != 0; await_nodes(c, end)) {
-		if (monotonic_ms() >= end) {
+	for (await_nodes(c, &limit); !is_switched(c) || paused_of(c) != 0; await_nodes(c, &limit)) {
+		if (is_overdue(&limit)) {
 			(void)snprintf(c->problem, PROBLEM_MAX,
 			    "timed out waiting for the next topology; check ringctl status");
 			give_up(c);
@@ -244,10 +251,11 @@ change_grouping(
     const struct options *o, struct topology **t, uint32_t databases, enum grouping goal)
 {
 	struct change c = {.o = o, .databases = databases, .goal = goal, .t = *t};
+	struct time_limit limit = time_limit_begin(o, o->wait);
 	enum status status;
 
 	ASSERT(databases != 0);
-	await_nodes(&c, deadline(&c));
+	await_nodes(&c, &limit);
 	if (!is_switched(&c)) {
 		/* A primary that has yet to get its items would count too few. */
 		await_comparisons(o, c.t);

@@ -13,6 +13,7 @@
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
 #include "ringctl/progress.h"
+#include "ringctl/time_limit.h"
 
 #define POLL_MS  20
 #define PAUSE_MS 5000u /* the longest wait for a step while the nodes pause */
@@ -482,6 +483,18 @@ send_request(const struct promote *p)
 	map_free(&map);
 }
 
+/* A node may have to resync before it serves its keys. */
+static bool
+await_service(struct promote *p)
+{
+	struct time_limit limit = time_limit_begin(p->o, p->o->wait);
+
+	while (!await_members(p, serves, POLL_MS))
+		if (time_limit_with_nodes_is_over(&limit))
+			return false;
+	return highest(p, "serves") != 0;
+}
+
 /* False, with nothing changed, if the plan is outdated. */
 static bool
 force(struct promote *p)
@@ -497,7 +510,7 @@ force(struct promote *p)
 		    "not all nodes have applied the new topology. Check ringctl status, and repeat the command if keys still wait");
 	rest((unsigned)highest(p, "lease_ms") * 9 / 8);
 	resume(p);
-	if (!await_members(p, serves, (uint64_t)p->o->wait * 1000) || !highest(p, "serves"))
+	if (!await_service(p))
 		die(STATUS_REFUSED,
 		    "the nodes have the new topology, but do not all serve their keys yet. Check ringctl status");
 	return true;

@@ -304,9 +304,14 @@ static json_t *
 look(const struct options *o, bool is_full, enum status *status)
 {
 	struct topology *t;
-	json_t *stats = client_cluster_if_any(o, &t), *result, *nodes, *troubles;
+	const char *why;
+	json_t *stats = client_cluster_try(o, &t, &why), *result, *nodes, *troubles;
 	unsigned long long job;
 
+	if (stats == NULL && why == client_no_reply)
+		standalone_die_if_loading(o);
+	if (stats == NULL && why != client_no_member)
+		client_give_up(o, why);
 	result = stats != NULL ? json_object() : standalone_status(o);
 	if (is_full) {
 		status_add_losses(result, o, stats != NULL ? t : NULL, stats);

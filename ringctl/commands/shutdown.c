@@ -2,6 +2,7 @@
  * server/membership/changes/halt.h has the steps. A pause expires, so this program may die at any point.
  */
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "ringctl/commands/commands.h"
 
@@ -9,6 +10,8 @@
 #define QUIET_MS 5000u  /* the longest pause */
 #define STOP_MS  10000u /* a node that answers for longer has refused to stop */
 #define EXIT_MS  200    /* a keeper outlives the peer port of its node */
+
+#define BYTES_PER_SECOND (32 << 20) /* of a slow disk */
 
 struct member {
 	struct peer_client *op; /* NULL: the node takes no part, because of WHY */
@@ -24,6 +27,7 @@ struct shutdown {
 	unsigned count;
 	bool pauses;
 	uint64_t stopped_at; /* as monotonic_ms */
+	long long seconds;   /* for a node to save its items */
 	struct member members[TOPOLOGY_NODES_MAX];
 };
 
@@ -93,7 +97,7 @@ await_exit(void *shutdown, unsigned i)
 	struct shutdown *s = shutdown;
 	struct member *m = &s->members[i];
 	const struct address a = address_of(topology_node(s->t, i));
-	const uint64_t end = monotonic_ms() + (uint64_t)s->o->job_wait * 1000;
+	const uint64_t end = monotonic_ms() + (uint64_t)s->seconds * 1000;
 	const char *why;
 
 	m->state = m->is_up ? "running" : "unreachable";
@@ -219,6 +223,11 @@ prepare(struct shutdown *s)
 		die(STATUS_REFUSED,
 		    "no node was stopped: a membership change is running. "
 		    "Follow it with ringctl jobs, or use --force");
+	/* A node that saves its items reports no progress, so the default grows with -m. */
+	s->seconds = s->o->job_wait;
+	if (!s->o->has_wait)
+		s->seconds = MAX(
+		    s->seconds, highest_figure(s->t, stats, "limit_maxbytes") / BYTES_PER_SECOND);
 	latest_topology(s->o, stats, &s->t, NULL);
 	json_decref(stats);
 	s->count = (unsigned)topology_count(s->t);

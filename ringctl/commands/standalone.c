@@ -4,8 +4,16 @@
 #include "ringctl/commands/flash.h"
 #include "ringctl/commands/problems.h"
 #include "ringctl/commands/retention.h"
+#include "ringctl/progress.h"
+#include "ringctl/resp_client.h"
 
 #include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "base/number.h"
+
+#define GLANCE_MS 500
 
 /* Returns a node, as `status` has it for a cluster, from the server's `stats`. Adds the problems
  * to STATUS, unless that is NULL. */
@@ -70,6 +78,39 @@ add_flash(const struct options *o, json_t *node)
 	answers_ask_one(&all);
 	status_add_flash(node, all.stats[0], SLICE_LITERAL(""));
 	json_decref(answers_forget(&all));
+}
+
+/* The whole part of the number that follows NAME in INFO, or 0. */
+static uint64_t
+info_number(json_t *info, const char *name)
+{
+	const char *at = json_is_string(info) ? strstr(json_string_value(info), name) : NULL;
+	uint64_t number;
+
+	if (at == NULL)
+		return 0;
+	at += strlen(name);
+	return number_parse_u64(slice_of(at, strspn(at, "0123456789")), &number) ? number : 0;
+}
+
+void
+standalone_die_if_loading(const struct options *o)
+{
+	struct options glance = *o;
+	struct resp_client c;
+	char left[HUMAN_MAX];
+	json_t *info;
+
+	glance.timeout = MIN(o->timeout, GLANCE_MS);
+	if (!resp_client_try(&c, &glance))
+		return;
+	info = resp_client_ask(&c, RESP_WORDS("INFO", "persistence"));
+	if (info_number(info, "loading_loaded_bytes:") > 0)
+		die(STATUS_NO_SERVER, "%s is loading its items: %u%% done, about %s left",
+		    o->server, (unsigned)info_number(info, "loading_loaded_perc:"),
+		    human_duration(left, info_number(info, "loading_eta_seconds:")));
+	json_decref(info);
+	resp_client_fini(&c);
 }
 
 json_t *

@@ -223,8 +223,8 @@ static const char changing[] =
     "returns when all nodes are up, have the same topology and have caught up, and a new cluster can fail over. After\n"
     ".B \\-\\-timeout\n"
     "seconds (default: 600), it exits with the status of the remaining problem. Times accept a unit: 90s, 5m.\n"
-    "Except in shutdown, promote and databases, a default time limit counts from the last\n"
-    "progress of a load, a resync, a snapshot or a copy.\n"
+    "A default time limit counts from the last progress of a load, a resync, a snapshot or a copy.\n"
+    "In shutdown, it is at least 32 seconds per GB of the largest memory limit.\n"
     "A limit that you give is the total time. \\fBstatus\\fR shows the progress of loads and resyncs.\n";
 
 static const char backups[] =

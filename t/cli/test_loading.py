@@ -20,6 +20,7 @@ import testlib  # noqa: E402
 from certificates import Certificates  # noqa: E402
 from forms import full_test  # noqa: E402
 from resp import Resp, encode  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 LOADING = "LOADING Redis is loading the dataset in memory"
 KEYS = 64
@@ -211,6 +212,11 @@ class Journal(Base, Stories):
         testlib.wait_for(lambda: "ShdPnd:\t0000000000000000" not in Path(f"/proc/{server.pid}/status").read_text(), "the signal")
         self.release()
         return server.wait()
+
+    def test_ringctl_status_shows_the_progress(self):
+        with self.loading() as server:
+            testlib.wait_for(lambda: "% done, about " in run_ringctl("status", "--timeout=300", at=self.port, status=3).stderr, "the progress")
+            self.finish(server)
 
     def test_a_start_that_fails_after_the_load_ends_the_process(self):
         with self.loading() as server:
