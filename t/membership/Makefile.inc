@@ -2,6 +2,7 @@ t/membership/%: LDADD = $(LIBS_MEMBERSHIP) $(TEST_LIBS)
 
 if HAVE_CMOCKA
 UNIT += \
+	t/membership/test_advance \
 	t/membership/test_notice \
 	t/membership/test_publish \
 	t/membership/test_read_leases \
@@ -10,6 +11,8 @@ UNIT += \
 	t/membership/test_whole
 endif
 
+t_membership_test_advance_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=link_role,--wrap=votes_may_rule,--wrap=votes_report
 t_membership_test_publish_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=publish_is_taken,--wrap=votes_leave
 
 CRITERION_UNIT += t/membership/test_compat t/membership/test_unsafe
@@ -30,6 +33,7 @@ SCRIPT_TESTS += \
 	t/membership/strict.py \
 	t/membership/foreign_files.py \
 	t/membership/lone.py \
+	t/membership/long_file.py \
 	t/membership/long_load.py \
 	t/membership/long_resync.py \
 	t/membership/long_stop.py \

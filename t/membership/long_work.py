@@ -16,10 +16,10 @@ def fill(node, keys=KEYS):
         assert c.ask(b"wait 1 10000\r\n") == b"WAIT 1\r\n"
 
 
-def begin_hasty_wait(cluster, node, *options, seconds=4):
-    """A `ringctl wait` whose default limit is SECONDS."""
+def begin_hasty_wait(cluster, node, *options, seconds=4, at=None):
+    """A `ringctl wait` whose default limit is SECONDS. If NODE may not answer, AT has its peer port too."""
     with preload.library("fast_clock", f"-DFACTOR={600 // seconds}"):
-        process = subprocess.Popen(ringctl_command("wait", *options, at=node.port, secret=cluster.secret),
+        process = subprocess.Popen(ringctl_command("wait", *options, at=at or node.port, secret=cluster.secret),
                                    stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
         assert b"waiting" in process.stderr.readline()
     return process
