@@ -48,16 +48,18 @@ note_shared(const struct topology *to, const struct holders *before, const struc
 	bool both = holds(before, id) && holds(after, id);
 
 	for (unsigned i = 0; i < among->count; i++) {
-		uint64_t other = among->ids[i];
+		const uint64_t other = among->ids[i];
+		const bool stays = both && holds(before, other) && holds(after, other);
 		unsigned index;
 
 		if (other == id ||
-		    (both && holds(before, other) && holds(after, other) &&
-			is_primary(before, id) == is_primary(after, id) &&
-			is_primary(before, other) == is_primary(after, other)))
+		    (stays && is_primary(before, id) == is_primary(after, id) &&
+			is_primary(before, other) == is_primary(after, other)) ||
+		    !topology_find_id(to, other, &index))
 			continue;
-		if (topology_find_id(to, other, &index))
-			changes->shared[index] = true;
+		changes->shared[index] = true;
+		changes->keys[index] |= !stays;
+		changes->from_third[index] |= !is_primary(before, id) && !is_primary(before, other);
 	}
 }
 
@@ -71,8 +73,8 @@ note_arc(const struct topology *to, const struct holders *before, const struct h
 	    memcmp(before->ids, after->ids, before->count * sizeof(before->ids[0])) == 0)
 		return;
 	/* Without a primary, all nodes keep what they have of the arc. */
-	changes->own |= held != holds_now || is_primary(before, id) != is_primary(after, id) ||
-	    (before->count == 0) != (after->count == 0);
+	changes->held |= held != holds_now || (before->count == 0) != (after->count == 0);
+	changes->own |= changes->held || is_primary(before, id) != is_primary(after, id);
 	if (held)
 		note_shared(to, before, after, before, id, changes);
 	if (holds_now)
@@ -151,7 +153,7 @@ changes_keep_owners(const struct topology *from, const struct topology *to)
 void
 unchanged_begin(struct unchanged *since, const struct topology *t)
 {
-	since->epoch = since->own = topology_epoch(t);
+	since->epoch = since->own = since->held = topology_epoch(t);
 	for (unsigned i = 0; i < TOPOLOGY_NODES_MAX; i++)
 		since->shared[i] = since->epoch;
 }
@@ -172,6 +174,8 @@ unchanged_follow(struct unchanged *since, const struct topology *from, const str
 		return;
 	if (!changes.own)
 		since->own = before.own;
+	if (!changes.held)
+		since->held = before.held;
 	for (unsigned i = 0; i < topology_count(to); i++)
 		if (!changes.shared[i] && topology_find_id(from, topology_node(to, i)->id, &index))
 			since->shared[i] = before.shared[index];

@@ -15,6 +15,11 @@ struct changes {
 	bool own; /* the node comes to hold keys or loses some, or is the primary of others */
 	bool shared
 	    [TOPOLOGY_NODES_MAX]; /* by index in the next list: what both hold, or its primary, is another */
+
+	/* Two reasons for SHARED, and one for OWN. */
+	bool keys[TOPOLOGY_NODES_MAX];       /* what both hold is another */
+	bool from_third[TOPOLOGY_NODES_MAX]; /* one of the two takes over keys of a third node */
+	bool held;                           /* the node comes to hold keys or loses some */
 };
 
 /* Compares the list FROM with TO, which follows it, as the node with this id sees them. Both are of one kind of ring.
@@ -32,7 +37,7 @@ bool changes_keep_owners(const struct topology *from, const struct topology *to)
 /* The same, summed up over all lists so far: the epochs since which nothing has changed. */
 struct unchanged {
 	uint64_t epoch; /* of the present list; 0 = none yet */
-	uint64_t own;
+	uint64_t own, held;
 	uint64_t shared[TOPOLOGY_NODES_MAX]; /* by index in the present list */
 };
 

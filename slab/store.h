@@ -711,7 +711,7 @@ typedef void store_observer(void *context, const struct store_mutation *mutation
  * different ones in its life; one that was removed can come back. Without observers mutations cost
  * less. Other threads may call a removed observer a last few times, so CONTEXT must outlive the
  * store. */
-#define STORE_OBSERVERS_MAX 8
+#define STORE_OBSERVERS_MAX 9
 void store_observe(struct store *st, store_observer *observer, void *context);
 void store_unobserve(struct store *st, store_observer *observer, void *context);
 

@@ -36,11 +36,15 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/heat.c server/replicate/heat.h \
 	server/replicate/inbox.c server/replicate/inbox.h \
 	server/replicate/lacks.c server/replicate/lacks.h \
+	server/replicate/lacks_rounds.c \
 	server/replicate/level.c server/replicate/level.h \
 	server/replicate/mark.c server/replicate/mark.h \
 	server/replicate/mutation.c server/replicate/mutation.h \
 	server/replicate/notes.c server/replicate/notes.h \
 	server/replicate/pace.c server/replicate/pace.h \
+	server/replicate/partial/changed_keys.c server/replicate/partial/changed_keys.h \
+	server/replicate/partial/exchange.c server/replicate/partial/exchange.h \
+	server/replicate/partial/partial.c server/replicate/partial/partial.h \
 	server/replicate/placement.c server/replicate/placement.h \
 	server/replicate/pool_set.c server/replicate/pool_set.h \
 	server/replicate/position_table.c server/replicate/position_table.h \
@@ -53,6 +57,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/refusals.c server/replicate/refusals.h \
 	server/replicate/replicate.c server/replicate/replicate.h \
 	server/replicate/restate.c server/replicate/restate.h \
+	server/replicate/round.h server/replicate/round_wants.c \
 	server/replicate/round_walk.c server/replicate/round_walk.h \
 	server/replicate/reserve.c server/replicate/reserve.h \
 	server/replicate/session.c server/replicate/session.h \

@@ -13,6 +13,8 @@
  *	                <-- COMPARED(wants) -->    has asked for all that it wants
  *	                <-- COMPARED(sent) -->     has sent all that the other wanted: over
  *
+ * A partial round has no digests, and lists only the keys that have changed (partial/exchange.h).
+ *
  * Changes go on meanwhile and take their usual way. What they make differ is listed in vain.
  *
  * All workers walk over the store for the round (round_walk.h). The rest runs in slices, at the end
@@ -33,13 +35,11 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/core/durable.h"
-#include "server/replicate/compare.h"
 #include "server/replicate/edits/mend.h"
 #include "server/replicate/gone.h"
-#include "server/replicate/inbox.h"
-#include "server/replicate/mutation.h"
+#include "server/replicate/partial/exchange.h"
 #include "server/replicate/placement.h"
-#include "server/replicate/round_walk.h"
+#include "server/replicate/round.h"
 #include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
@@ -48,69 +48,11 @@
 #define DIFFER_BODY sizeof(struct digest_set)
 #define DIGEST_BODY (sizeof(uint64_t) * DIGEST_PARTS)
 
-/* A list is sent when it has LIST_SENT bytes. The rest of LIST_BODY is for its last item. */
-#define LIST_SENT   ((size_t)16 << 10)
-#define LIST_BODY   (LIST_SENT + LISTED_HEAD + STORE_KEY_MAX)
-#define LIST_UNSENT ((size_t)128 << 10) /* the walk pauses while the link has more to send */
-
 /* Nothing more is listed while the edit logs have more jobs for the round. */
 #define JOBS_MAX 1024u
 
 /* How many LIST frames wait for an answer at most. */
 #define LISTS_UNANSWERED 8u
-
-/* Bytes of the queue of keys that the peer wants, and above which nothing more is listed. Keys that do not fit wait for
- * another round. */
-#define QUEUE_BYTES ((size_t)4 << 20)
-#define QUEUE_LISTS ((size_t)256 << 10)
-
-enum {
-	ROUND_ANSWERS = 1,    /* a flag of DIGESTS and DIFFER: the sender answers each LIST frame */
-	ROUND_BACKGROUND = 2, /* a flag of DIGESTS */
-	ROUND_INCOMPLETE = 4, /* a flag of COMPARED: the sender has left something out */
-	ROUND_SYNCS = 8,      /* a flag of DIGESTS: see may_end */
-	ROUND_MENDS = 16,     /* a flag of DIGESTS and DIFFER: see shortfall_note_torn */
-};
-
-/* What a COMPARED frame says in its one byte: the sender has listed all,
- * asked for all, sent all. */
-enum { END_LISTS, END_WANTS, END_SENT, END_KINDS };
-
-enum anti_entropy_state {
-	ANTI_ENTROPY_DIGESTS, /* computes digests, then sends or compares them */
-	ANTI_ENTROPY_WAITS,   /* the initiator waits for DIFFER */
-	ANTI_ENTROPY_LISTS,   /* lists the items of the partitions that differ */
-	ANTI_ENTROPY_ENDS     /* all is listed; until both have sent all */
-};
-
-/* One round, of one session. */
-struct anti_entropy {
-	struct replica_session *session;
-	struct lacks_round round;
-	bool repeat;    /* something is left for another round */
-	uint64_t seqno; /* of the store when it began: later writes may still be in flight */
-	enum anti_entropy_state state;
-	bool ends_sent[END_KINDS], ends_received[END_KINDS];
-	bool mends;          /* it counts in the peer's MEND_ROUNDS */
-	bool is_skipped;     /* a background round is too slow for a mend, so it finds nothing */
-	bool answers;        /* the peer answers each LIST frame */
-	unsigned unanswered; /* LIST frames without an answer */
-	bool syncs;          /* the initiator has sent ROUND_SYNCS */
-	uint64_t sync_until; /* a position of the journal; 0 = not known yet */
-
-	/* The walk over the store: of digests, then of lists. */
-	struct round_walk walk;
-	struct digest mine, theirs; /* their seed is the id of the round */
-	struct digest_set differing;
-	size_t listed; /* bytes of LIST */
-	char list[LIST_BODY];
-
-	/* The keys that the peer wants, and how far they are sent. */
-	struct backlog queue;
-	struct stream stream;
-
-	struct inbox inbox; /* what the peer has listed */
-};
 
 /* ---------------------------------------------------------------- begin and end */
 
@@ -197,6 +139,7 @@ anti_entropy_free(struct replica_session *session)
 	struct anti_entropy *ae = session->anti_entropy;
 
 	set_mends(ae, false);
+	partial_exchange_end(ae);
 	round_walk_reset(&ae->walk);
 	round_walk_end_turn(&ae->walk);
 	stream_rewind(session, &ae->stream);
@@ -240,7 +183,7 @@ anti_entropy_abort(struct replica_session *session)
 	if (ae == NULL)
 		return;
 	if (!ae->round.background && (ae->round.initiator || ae->ends_sent[END_SENT]))
-		anti_entropy_request(session->peer, "the last resync was interrupted");
+		lacks_round_repeat(session, &ae->round, "the last resync was interrupted");
 	anti_entropy_free(session);
 }
 
@@ -320,6 +263,14 @@ send_differ(struct anti_entropy *ae)
 		list_begin(ae, differing);
 }
 
+/* The two nodes of a partial round have each other's keys, or one of them needs a full round. */
+static void
+list_begin_partial(struct anti_entropy *ae)
+{
+	ae->state = ANTI_ENTROPY_LISTS;
+	round_walk_reset(&ae->walk);
+}
+
 static void
 send_list(struct anti_entropy *ae)
 {
@@ -356,10 +307,10 @@ list_pauses(const struct anti_entropy *ae)
 	    (ae->answers && ae->unanswered >= LISTS_UNANSWERED);
 }
 
-static void
-begin_pass(struct anti_entropy *ae, const struct digest_set *parts)
+void
+round_begin_pass(struct anti_entropy *ae, enum pass_kind kind)
 {
-	if (!round_walk_begin(&ae->walk, &ae->round, ae->mine.seed, parts))
+	if (!round_walk_begin(&ae->walk, &ae->round, kind, ae->mine.seed, &ae->differing))
 		transport_of(ae)->fail(ae->session->link);
 }
 
@@ -369,8 +320,7 @@ begin_pass(struct anti_entropy *ae, const struct digest_set *parts)
 static void
 begin_digests(struct anti_entropy *ae)
 {
-	if (ae->round.initiator && ae->session->node != NODE_NONE &&
-	    ae->stream.sent == ae->queue.head) {
+	if (ae->session->node != NODE_NONE && ae->stream.sent == ae->queue.head) {
 		const struct lacks_round before = ae->round;
 
 		lacks_round_begin(ae->session, &ae->round);
@@ -378,7 +328,10 @@ begin_digests(struct anti_entropy *ae)
 			lacks_round_end(ae->session, &before);
 		ae->repeat = false;
 	}
-	begin_pass(ae, NULL);
+	if (!ae->round.background) {
+		partial_exchange_end(ae);
+		partial_exchange_begin(ae);
+	}
 }
 
 /* True when the digests are complete. */
@@ -386,7 +339,7 @@ static bool
 walk_digests(struct anti_entropy *ae)
 {
 	if (!round_walk_has_begun(&ae->walk))
-		begin_digests(ae);
+		round_begin_pass(ae, PASS_DIGESTS);
 	return round_walk_read_digest(&ae->walk, &ae->mine);
 }
 
@@ -397,7 +350,7 @@ walk_lists(struct anti_entropy *ae, uint64_t until)
 	if (!round_walk_has_begun(&ae->walk)) {
 		if (list_pauses(ae) || !(ae->round.background || round_walk_take_turn(&ae->walk)))
 			return false;
-		begin_pass(ae, &ae->differing);
+		round_begin_pass(ae, ae->round.is_partial ? PASS_CHANGED_ITEMS : PASS_ITEMS);
 	}
 	while (!list_pauses(ae)) {
 		ae->listed +=
@@ -412,47 +365,6 @@ walk_lists(struct anti_entropy *ae, uint64_t until)
 	return round_walk_is_done(&ae->walk);
 }
 
-/* ---------------------------------------------------------------- what the peer wants */
-
-/* The peer wants the item of KEY. WANT_ALONE asks the primary outside of a round: the item goes to
- * all replicas as a change, since a round under way may have sent the end of all that it sends. */
-static void
-answer_want(struct replica_session *session, struct slice key, uint8_t flags)
-{
-	struct replicate_worker *w = session->worker;
-	struct anti_entropy *ae = session->anti_entropy;
-
-	if (ae == NULL || (flags & WANT_ALONE)) {
-		if (placement_is_primary(w, key, w->placement.self))
-			mutation_propagate(w, BACKLOG_SET, key, 0);
-		return;
-	}
-	if (ae->queue.head - ae->stream.sent < QUEUE_BYTES / 2)
-		(void)backlog_append(&ae->queue, BACKLOG_SET, key, 0, 0);
-	else
-		ae->repeat = true;
-}
-
-/* The body is keys, each behind its length in one byte. */
-static bool
-receive_want(struct replica_session *session, const struct frame *frame)
-{
-	struct anti_entropy *ae = session->anti_entropy;
-	struct slice rest = frame->body;
-
-	while (rest.len > 0) {
-		size_t len = (unsigned char)rest.ptr[0];
-
-		if (len == 0 || len > STORE_KEY_MAX || len >= rest.len)
-			return false;
-		answer_want(session, slice_of(rest.ptr + 1, len), frame->flags);
-		rest = slice_of(rest.ptr + 1 + len, rest.len - 1 - len);
-	}
-	if ((frame->flags & WANT_LISTED) && ae != NULL && ae->unanswered > 0)
-		ae->unanswered--;
-	return true;
-}
-
 /* ---------------------------------------------------------------- what the peer reports */
 
 /* Whether a round with FRAME cannot show that a durable replica has all items. */
@@ -464,22 +376,69 @@ spoils_round(const struct replica_session *session, const struct frame *frame)
 		(frame->type == FRAME_COMPARED && (frame->flags & ROUND_INCOMPLETE)));
 }
 
+static void
+note_epoch(struct anti_entropy *ae, const struct frame *frame)
+{
+	ae->repeat |= spoils_round(ae->session, frame);
+	ae->round.is_mixed |=
+	    frame->epoch < placement_since(ae->session->worker, ae->session->node);
+}
+
 /* The peer begins a round, on a session that came from it. One that was under way there is over. */
-static bool
-receive_digests(struct replica_session *session, const struct frame *frame)
+static struct anti_entropy *
+begin_answer(struct replica_session *session, const struct frame *frame, bool background)
 {
 	struct anti_entropy *ae = session->anti_entropy;
 
-	if (frame->body.len != DIGEST_BODY || (ae != NULL && ae->round.initiator))
-		return false;
+	if (ae != NULL && ae->round.initiator)
+		return NULL;
 	if (ae != NULL)
 		anti_entropy_free(session);
-	ae = anti_entropy_new(session, frame->id, false, frame->flags & ROUND_BACKGROUND);
+	ae = anti_entropy_new(session, frame->id, false, background);
 	if (ae == NULL)
+		return NULL;
+	take_opening_flags(ae, frame->flags);
+	note_epoch(ae, frame);
+	ae->syncs = frame->flags & ROUND_SYNCS;
+	return ae;
+}
+
+static bool
+receive_initiator_keys(struct replica_session *session, const struct frame *frame)
+{
+	struct anti_entropy *ae = session->anti_entropy;
+
+	if (ae == NULL || ae->round.initiator || ae->state != ANTI_ENTROPY_WAITS ||
+	    ae->mine.seed != frame->id) {
+		if ((ae = begin_answer(session, frame, false)) == NULL)
+			return false;
+		partial_exchange_begin(ae);
+	}
+	ae->state = frame->flags & ROUND_MORE ? ANTI_ENTROPY_WAITS : ANTI_ENTROPY_DIGESTS;
+	return partial_exchange_receive(ae, frame);
+}
+
+static bool
+receive_responder_keys(struct anti_entropy *ae, const struct frame *frame)
+{
+	if (!(frame->flags & ROUND_PARTIAL) || !partial_exchange_receive(ae, frame))
 		return false;
 	take_opening_flags(ae, frame->flags);
-	ae->repeat = spoils_round(session, frame);
-	ae->syncs = frame->flags & ROUND_SYNCS;
+	if (!(frame->flags & ROUND_MORE))
+		list_begin_partial(ae);
+	return true;
+}
+
+static bool
+receive_digests(struct replica_session *session, const struct frame *frame)
+{
+	struct anti_entropy *ae;
+
+	if (frame->flags & ROUND_PARTIAL)
+		return receive_initiator_keys(session, frame);
+	if (frame->body.len != DIGEST_BODY ||
+	    (ae = begin_answer(session, frame, frame->flags & ROUND_BACKGROUND)) == NULL)
+		return false;
 	digest_init(&ae->theirs, frame->id);
 	for (unsigned i = 0; i < DIGEST_PARTS; i++) {
 		uint64_t part;
@@ -496,7 +455,11 @@ receive_differ(struct anti_entropy *ae, const struct frame *frame)
 	struct slice body = frame->body;
 	unsigned differing = 0;
 
-	if (ae->state != ANTI_ENTROPY_WAITS || body.len != DIFFER_BODY)
+	if (ae->state != ANTI_ENTROPY_WAITS || !ae->round.initiator)
+		return false;
+	if (ae->round.is_partial)
+		return receive_responder_keys(ae, frame);
+	if (body.len != DIFFER_BODY)
 		return false;
 	take_opening_flags(ae, frame->flags);
 	memcpy(&ae->differing, body.ptr, DIFFER_BODY);
@@ -526,13 +489,13 @@ anti_entropy_receive(struct replica_session *session, const struct frame *frame)
 	if (frame->type == FRAME_DIGESTS)
 		return receive_digests(session, frame);
 	if (frame->type == FRAME_WANT)
-		return receive_want(session, frame);
+		return round_receive_want(session, frame);
 	if (frame->type == FRAME_GONE)
 		return gone_receive(session, frame);
 	/* The frame may be of a round that this node has given up. */
 	if (ae == NULL || frame->id != ae->mine.seed)
 		return true;
-	ae->repeat |= spoils_round(session, frame);
+	note_epoch(ae, frame);
 	if (frame->type == FRAME_DIFFER)
 		return receive_differ(ae, frame);
 	if (frame->type == FRAME_LIST)
@@ -542,15 +505,27 @@ anti_entropy_receive(struct replica_session *session, const struct frame *frame)
 
 /* ---------------------------------------------------------------- slices */
 
+static void
+continue_opening(struct anti_entropy *ae, uint64_t until)
+{
+	if (ae->round.initiator && !round_walk_has_begun(&ae->walk))
+		begin_digests(ae);
+	if (!(ae->round.is_partial ? partial_exchange_send(ae, until) : walk_digests(ae)))
+		return;
+	if (!ae->round.initiator && ae->round.is_partial)
+		list_begin_partial(ae);
+	else if (!ae->round.initiator)
+		send_differ(ae);
+	else if (ae->round.is_partial || send_digests(ae))
+		ae->state = ANTI_ENTROPY_WAITS;
+}
+
 /* Continues the walk of the present state, and goes on to the next state after its end. */
 static void
 continue_walk(struct anti_entropy *ae, uint64_t until)
 {
-	if (ae->state == ANTI_ENTROPY_DIGESTS && walk_digests(ae)) {
-		if (!ae->round.initiator)
-			send_differ(ae);
-		else if (send_digests(ae))
-			ae->state = ANTI_ENTROPY_WAITS;
+	if (ae->state == ANTI_ENTROPY_DIGESTS) {
+		continue_opening(ae, until);
 	} else if (ae->state == ANTI_ENTROPY_LISTS && walk_lists(ae, until)) {
 		if (ae->session->credit.grant == 0)
 			round_walk_end_turn(&ae->walk);
@@ -626,10 +601,13 @@ finish(struct anti_entropy *ae)
 	struct replica_session *session = ae->session;
 
 	lacks_round_finish(session, &ae->round, is_incomplete(ae), ae->inbox.leaves);
+	bump_relaxed(&session->counts.partial_resyncs, ae->round.is_partial);
 	if (ae->round.background)
 		bump_relaxed(&session->counts.checks, 1);
 	else if (!is_incomplete(ae) && !ae->inbox.leaves)
-		trace_peer(session->peer, "resync ends", "all items are compared");
+		trace_peer(session->peer, "resync ends",
+		    ae->round.is_partial ? "the changed items are compared"
+					 : "all items are compared");
 	anti_entropy_free(session);
 }
 
@@ -651,6 +629,12 @@ anti_entropy_slice(struct replica_session *session, uint64_t until)
 	ASSERT(replicate_worker_is_own(session->worker) && session_is_up(session));
 	if (waits_for_marks(ae))
 		return;
+	if (ae->round.is_partial && ae->needs_full && ae->state == ANTI_ENTROPY_LISTS) {
+		if (ae->round.initiator)
+			anti_entropy_request(session->peer, "a partial resync is not possible");
+		anti_entropy_free(session);
+		return;
+	}
 	if (!ae->round.background && inbox_is_due(&ae->inbox))
 		(void)add_relaxed(&session->worker->replicate->progress, 1);
 	inbox_compare(&ae->inbox, until);
@@ -675,7 +659,8 @@ anti_entropy_can_go_on(const struct replica_session *session)
 	if (ae->stream.sent < ae->queue.head)
 		return credit_is_left(&session->credit) && stream_can_send(session, &ae->stream);
 	if (ae->state == ANTI_ENTROPY_DIGESTS)
-		return round_walk_has_news(&ae->walk);
+		return ae->round.is_partial ? partial_exchange_can_send(ae)
+					    : round_walk_has_news(&ae->walk);
 	if (ae->state != ANTI_ENTROPY_LISTS || list_pauses(ae))
 		return false;
 	return round_walk_has_begun(&ae->walk) ? round_walk_has_news(&ae->walk)

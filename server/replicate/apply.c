@@ -432,8 +432,10 @@ apply_evict(const struct apply_context *ctx)
 	/* Changes of the item may still be in an edit log, and would bring it back. */
 	if (unlikely(record->flags & EVICTED_ORDERED) && !keeps)
 		tombstone_put(w->replicate->deleted, ctx->key.hash, record->seqno);
+	w->follows_eviction = true;
 	result = store_unlink_older(w->replicate->store, &ctx->key,
 	    keeps ? record->seqno - 1 : record->seqno, STORE_EVENT_EVICT, STORE_FROM_PEER);
+	w->follows_eviction = false;
 	count_result(ctx->session, result == STORE_OK);
 	if (keeps && result == STORE_EXISTS)
 		headroom_note_kept(ctx->session, &ctx->key);
@@ -629,7 +631,7 @@ read_records(const struct replicate *r, struct slice *rest, struct record *recor
 bool
 apply_data(struct replica_session *session, const struct frame *frame)
 {
-	const struct replicate *r = session->worker->replicate;
+	struct replicate *r = session->worker->replicate;
 	struct slice rest = frame->body;
 	struct record records[APPLIED_TOGETHER];
 	struct store_key keys[APPLIED_TOGETHER];
@@ -654,6 +656,8 @@ apply_data(struct replica_session *session, const struct frame *frame)
 		/* If this node becomes the primary, its own stamps must be above those of the peer.
 		 * Done first, this spares each record a raise of its own. */
 		store_seqno_raise(r->store, stamp);
+		for (unsigned i = 0; partial_records(&r->partial) && i < n; i++)
+			partial_note(&r->partial, &keys[i]);
 		for (unsigned i = 0; i < n; i++) {
 			if (i + 1 < n && records[i + 1].value.len >= STORE_PREPARED_VALUE_MIN)
 				store_prepare_value(&keys[i + 1], records[i + 1].value.len);

@@ -255,6 +255,7 @@ replicate_on_topology(struct worker *w)
 	    .ids = ids,
 	    .shared_since = unchanged->epoch == topology_epoch(t) ? unchanged->shared : NULL,
 	    .own_since = unchanged->own,
+	    .held_since = unchanged->held,
 	    .stale = cw->stale,
 	    .is_stale = stale};
 
@@ -381,6 +382,7 @@ replicate_on_link_up(struct link *l)
 	if (*session != NULL) {
 		(*session)->is_before_0_4 = link_version(l) < FRAME_VERSION_0_4;
 		(*session)->is_before_0_5 = link_version(l) < FRAME_VERSION_0_5;
+		(*session)->is_before_0_6 = link_version(l) < FRAME_VERSION_0_6;
 		credit_offer(*session);
 	}
 	position_table_on_link_up(l);

@@ -216,9 +216,12 @@ stays_evicted(
 {
 	if (!headroom_may_have_evicted(session->worker->replicate, theirs->version))
 		return false;
-	return !theirs->primary ||
-	    (anti_entropy_runs(session, true) &&
-		headroom_of(session->worker, key) == HEADROOM_NONE);
+	if (!theirs->primary)
+		return true;
+	if (!anti_entropy_runs(session, true) || headroom_of(session->worker, key) != HEADROOM_NONE)
+		return false;
+	partial_lapse(session->peer);
+	return true;
 }
 
 /* A GONE frame must not overtake the rest of the group that has deleted KEY. */

@@ -220,7 +220,7 @@ take_lag(const struct cluster *cl, struct replicate_peer *peer, uint64_t asked, 
 	/* So many writes are not just in flight if the primary fails now. The first answer on a new
 	 * link does not count, because the writes from the moment of the break are being replayed. */
 	if (lags && peer->freshness.lagged && lacks_trust(peer) == SOURCE_CURRENT)
-		lacks_doubt(peer, SOURCE_BEHIND, "this node lags too far behind");
+		lacks_doubt_changes(peer, "this node lags too far behind");
 	peer->freshness.lagged = lags;
 	if (lag >= fresh_for(cl) / 1000 || lag * 1000 >= asked)
 		return;
@@ -506,7 +506,7 @@ replicate_status_link_down(struct link *l)
 		return;
 	/* Without voters, nobody else notices that this node was paused while its primary went on. */
 	if (!link_worker(l)->cluster->votes && has_slept_through(link_worker(l), session->peer))
-		lacks_doubt(session->peer, SOURCE_BEHIND, "this node was paused");
+		lacks_doubt_changes(session->peer, "this node was paused");
 	if (!link_outgoing(l) || link_worker(l)->id != 0)
 		return;
 	store_relaxed(&session->peer->freshness.answered, 0);

@@ -24,9 +24,10 @@ gone_receive(struct replica_session *session, const struct frame *frame)
 	if (name.len == 0 || name.len > STORE_KEY_MAX || frame->id == 0 ||
 	    frame->id > STORE_SEQNO_MAX)
 		return false;
+	key = store_key(w->replicate->store, name.ptr, name.len);
+	partial_note(&w->replicate->partial, &key);
 	if (frame->epoch < placement_since(w, session->node))
 		return true;
-	key = store_key(w->replicate->store, name.ptr, name.len);
 	if (takeover_overrules(session, &key, frame->id))
 		return true;
 	silent = anti_entropy_runs(session, true) && !expiry_is_near(w->replicate->store, &key);

@@ -99,5 +99,5 @@ handover_conclude(struct cluster *cl, uint64_t node_id, const struct topology *t
 		return;
 	if ((load_relaxed(&peer->handover.epoch) & ~BROKEN) == topology_epoch(t) &&
 	    (__atomic_exchange_n(&peer->handover.epoch, 0, __ATOMIC_RELAXED) & BROKEN))
-		lacks_doubt(peer, SOURCE_BEHIND, "the link broke during a handover");
+		lacks_doubt_changes(peer, "the link broke during a handover");
 }

@@ -94,6 +94,7 @@ headroom_note_kept(struct replica_session *session, const struct store_key *key)
 	struct replicate_worker *w = session->worker;
 	uint64_t now, due;
 
+	partial_lapse(session->peer);
 	if (w->small_peer != NULL || headroom_of(w, key) != HEADROOM_PLENTY)
 		return;
 	now = w->replicate->transport->clock();

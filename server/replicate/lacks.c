@@ -5,16 +5,9 @@
 #include "base/atomics.h"
 #include "cluster/agreement/complete.h"
 #include "server/core/durable.h"
-#include "server/replicate/compare.h"
 #include "server/replicate/placement.h"
-#include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
 #include "server/replicate/trace.h"
-
-/* A node begins a round itself if its peer should have, after so many microseconds. It hears of the
- * peer's round only after the peer has walked over its store, so a large index adds to the time. */
-#define OVERDUE_US      5000000u
-#define OVERDUE_STEP_US UINT64_C(20) /* for each of store_scan_steps, which have 9 to 18 items */
 
 /* Flags of the first frame on a link. Nodes of 0.2.0 know only GREETING_ITEMS. */
 enum {
@@ -38,13 +31,28 @@ anti_entropy_due(struct replicate_peer *peer)
 		store_relaxed(&peer->due_since, peer->transport->clock());
 }
 
-void
-anti_entropy_request(struct replicate_peer *peer, const char *why)
+static void
+request(struct replicate_peer *peer, const char *why)
 {
 	trace_peer(peer, "resync requested", why);
 	anti_entropy_due(peer);
 	store_relaxed(&peer->compared, 0);
 	(void)add_relaxed(&peer->anti_entropy_wanted, 1);
+}
+
+void
+anti_entropy_request(struct replicate_peer *peer, const char *why)
+{
+	partial_lapse(peer);
+	request(peer, why);
+}
+
+/* The request comes first, because it keeps a recording from ending. */
+void
+lacks_request_changes(struct replicate_peer *peer, const char *why)
+{
+	request(peer, why);
+	partial_begin(peer->replicate);
 }
 
 void
@@ -70,6 +78,13 @@ lacks_doubt(struct replicate_peer *peer, enum source_trust trust, const char *wh
 }
 
 void
+lacks_doubt_changes(struct replicate_peer *peer, const char *why)
+{
+	(void)add_relaxed(&peer->doubts, 1);
+	lacks_request_changes(peer, why);
+}
+
+void
 lacks_gap(struct replicate_peer *peer, const char *why)
 {
 	(void)add_relaxed(&peer->gaps, 1);
@@ -84,6 +99,16 @@ replicate_doubt(struct replicate *r, uint64_t node_id, enum source_trust trust)
 	if (peer == NULL)
 		panic("out of memory for the state of a peer");
 	lacks_doubt(peer, trust, "this node may have missed its writes");
+}
+
+void
+replicate_doubt_changes(struct replicate *r, uint64_t node_id)
+{
+	struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	if (peer == NULL)
+		panic("out of memory for the state of a peer");
+	lacks_doubt_changes(peer, "this node may have missed its writes");
 }
 
 void
@@ -132,6 +157,15 @@ replicate_compare(struct replicate *r, uint64_t node_id)
 		anti_entropy_request(peer, "this node may lack items");
 }
 
+void
+replicate_compare_changes(struct replicate *r, uint64_t node_id)
+{
+	struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	if (peer != NULL)
+		lacks_request_changes(peer, "this node may lack items");
+}
+
 /* ---------------------------------------------------------------- links */
 
 /* Notes the peer's INCARNATION in *KNOWN. Returns the one before; of several workers, only one
@@ -163,6 +197,8 @@ note_restart(struct replicate_peer *peer, uint64_t incarnation, uint64_t epoch)
 {
 	const uint64_t before = exchange_incarnation(&peer->last_incarnation, incarnation);
 
+	if (before != incarnation)
+		partial_meet(peer);
 	if (before == 0 || before == incarnation)
 		return;
 	store_relaxed(&peer->restarted_in, epoch);
@@ -202,7 +238,7 @@ lacks_link_down(struct replica_session *session)
 {
 	if (!session->worker->eligible && !load_relaxed(&session->peer->freshness.sole) &&
 	    !handover_excuses_break(session))
-		lacks_doubt(session->peer, SOURCE_BEHIND, "the link broke in a drain");
+		lacks_doubt_changes(session->peer, "the link broke in a drain");
 }
 
 void
@@ -316,7 +352,7 @@ lacks_new_placement(struct replica_session *session)
 	if (!placement_changes_shared(session))
 		peer_stays_compared(session->peer, since, w->placement.epoch);
 	else if (session->node > w->placement.self)
-		anti_entropy_request(session->peer, "the topology changed the shared keys");
+		lacks_request_changes(session->peer, "the topology changed the shared keys");
 	else
 		anti_entropy_due(session->peer);
 }
@@ -582,119 +618,4 @@ replicate_lacks_any(
 			worst = lack;
 	}
 	return worst;
-}
-
-/* ---------------------------------------------------------------- rounds */
-
-/* Whether the peer was to begin a round and has not. It may know another list before the present one, by which nothing
- * has changed between the two nodes. */
-static bool
-is_overdue(const struct replica_session *session)
-{
-	const struct replicate_worker *w = session->worker;
-	const struct replicate_peer *peer = session->peer;
-
-	return load_relaxed(&peer->compared) < placement_since(w, session->node) &&
-	    load_relaxed(&peer->rounds) == 0 &&
-	    w->replicate->transport->clock() > load_relaxed(&peer->due_since) + OVERDUE_US +
-		OVERDUE_STEP_US * store_scan_steps(w->replicate->store);
-}
-
-/* Whether the peer's items were left to others that have not listed theirs yet. */
-static bool
-waits_for_others(const struct replica_session *session)
-{
-	const struct replica_session *other;
-
-	if (!load_relaxed(&session->peer->left_to_others) || compare_will_list(session))
-		return false;
-	LIST_FOREACH(other, &session->worker->sessions, entry)
-		if (other->outgoing && other != session && compare_will_list(other))
-			return true;
-	return false;
-}
-
-/* The node with the lower index checks a pair of nodes, and each worker checks one pair at a time. */
-static bool
-is_background_due(const struct replica_session *session)
-{
-	const struct replicate_worker *w = session->worker;
-	const uint64_t interval = w->replicate->options.resync_interval;
-
-	return interval != 0 && !w->checks && session->node > w->placement.self &&
-	    w->placement.copies > 0 && load_relaxed(&session->peer->compared) != 0 &&
-	    w->replicate->transport->clock() >= load_relaxed(&session->peer->finished) + interval;
-}
-
-enum lacks_round_kind
-lacks_round_due(const struct replica_session *session)
-{
-	const struct replicate_peer *peer = session->peer;
-
-	if (!lacks_begins_rounds(session) || session->node == NODE_NONE)
-		return LACKS_NO_ROUND;
-	if (load_relaxed(&peer->anti_entropy_wanted) != peer->anti_entropy_begun ||
-	    is_overdue(session))
-		return waits_for_others(session) ? LACKS_NO_ROUND : LACKS_ROUND;
-	return is_background_due(session) ? LACKS_BACKGROUND_ROUND : LACKS_NO_ROUND;
-}
-
-void
-lacks_round_begin(struct replica_session *session, struct lacks_round *round)
-{
-	struct replicate_peer *peer = session->peer;
-
-	round->epoch = session->worker->placement.epoch;
-	if (round->background) {
-		session->worker->checks |= round->initiator;
-		return;
-	}
-	if (round->initiator)
-		store_relaxed(&peer->anti_entropy_begun, load_relaxed(&peer->anti_entropy_wanted));
-	if (round->initiator)
-		shortfall_round_begin(peer);
-	round->doubts = load_relaxed(&peer->doubts);
-	round->gaps = load_relaxed(&peer->gaps);
-	(void)add_relaxed(&peer->rounds, 1);
-}
-
-/* The nodes are equal as of the round's epoch, and of those since that changed nothing between
- * them, unless something is left for another round. */
-void
-lacks_round_finish(
-    struct replica_session *session, const struct lacks_round *round, bool repeat, bool leaves)
-{
-	const struct replicate_worker *w = session->worker;
-	struct replicate_peer *peer = session->peer;
-	const bool lasts = round->epoch >= placement_since(w, session->node);
-
-	store_relaxed(&peer->finished, peer->transport->clock());
-	if (round->background)
-		return;
-	store_relaxed(&peer->listed, round->epoch);
-	store_relaxed(&peer->left_to_others, leaves);
-	if (repeat || leaves) {
-		anti_entropy_request(peer, "the last resync left out items");
-		return;
-	}
-	store_relaxed(&peer->caught_up, round->epoch);
-	if (load_relaxed(&peer->anti_entropy_wanted) != load_relaxed(&peer->anti_entropy_begun))
-		return;
-	if (round->initiator) {
-		shortfall_round_complete(peer);
-		raise_relaxed(&peer->doubts_cleared, round->doubts);
-		raise_relaxed(&peer->gaps_closed, round->gaps);
-		store_relaxed(&peer->wrote_alone, false);
-	}
-	if (lacks_trust(peer) == SOURCE_CURRENT && !lacks_has_gap(peer))
-		store_relaxed(&peer->compared, lasts ? w->placement.epoch : round->epoch);
-}
-
-void
-lacks_round_end(struct replica_session *session, const struct lacks_round *round)
-{
-	if (!round->background)
-		(void)add_relaxed(&session->peer->rounds, UINT64_MAX);
-	else if (round->initiator)
-		session->worker->checks = false;
 }

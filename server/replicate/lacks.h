@@ -42,6 +42,11 @@ void lacks_request_all(struct replicate *r, const char *why);
 void lacks_doubt(struct replicate_peer *peer, enum source_trust trust, const char *why);
 void lacks_gap(struct replicate_peer *peer, const char *why);
 
+/* A request, and a doubt of the kind SOURCE_BEHIND, for an event that is no lapse (partial/partial.h):
+ * a partial round may answer them. Hold no lock. */
+void lacks_request_changes(struct replicate_peer *peer, const char *why);
+void lacks_doubt_changes(struct replicate_peer *peer, const char *why);
+
 /* The link of SESSION has come up, to the process INCARNATION of the peer; or it has gone down. */
 void lacks_link_up(struct replica_session *session, uint64_t incarnation);
 void lacks_link_down(struct replica_session *session);
@@ -97,8 +102,10 @@ enum lacks_round_kind {
 /* A round, with the state of the peer when it began. */
 struct lacks_round {
 	bool initiator, background;
+	bool is_partial;
+	bool is_mixed; /* the peer has had a topology in which the two shared something else */
 	uint64_t epoch;
-	uint64_t doubts, gaps;
+	uint64_t doubts, gaps, lapses;
 };
 
 /* Whether this node begins its rounds with the peer on SESSION. Each peer has one such session, and
@@ -115,6 +122,10 @@ void lacks_round_begin(struct replica_session *session, struct lacks_round *roun
  * sent by other nodes (compare.h). */
 void lacks_round_finish(
     struct replica_session *session, const struct lacks_round *round, bool repeat, bool leaves);
+
+/* ROUND has not done its job. Requests another of its kind. */
+void lacks_round_repeat(
+    struct replica_session *session, const struct lacks_round *round, const char *why);
 
 /* ROUND is over, finished or not. */
 void lacks_round_end(struct replica_session *session, const struct lacks_round *round);

@@ -16,6 +16,8 @@
  * records are applied with the mark that it says, so the marks stay right. A mark on an item
  * of which this node is the primary costs no more than a look at the ring; a replica's item
  * without the mark cannot be.
+ *
+ * A failback soon after a failover only undoes what has happened in between (mark_keep_base).
  */
 #include "server/replicate/mark.h"
 
@@ -33,6 +35,8 @@
 
 #define SLICE_US       300u
 #define SLICE_STALE_US 1000u /* as long as items may be stale */
+
+#define FAILBACK_US 1000000u
 
 /* A change takes several times as long as a visit, so spans are shorter than those of rounds. */
 #define MARK_STEPS 8u
@@ -52,6 +56,12 @@ uint64_t
 replicate_marked_epoch(const struct replicate *r)
 {
 	return load_acquire(&r->marked_epoch);
+}
+
+uint64_t
+replicate_cleaned_epoch(const struct replicate *r)
+{
+	return MAX(load_acquire(&r->cleaned_epoch), replicate_marked_epoch(r));
 }
 
 /* ---------------------------------------------------------------- stale items */
@@ -140,7 +150,8 @@ find_changes(void *context, const struct span_item *items, unsigned count)
 	struct marking *m = context;
 
 	for (const struct span_item *it = items; it < items + count; it++) {
-		const enum mark mark = wanted_mark(m, it->point, it->item.seqno);
+		const enum mark mark =
+		    it->is_found ? wanted_mark(m, it->point, it->item.seqno) : MARK_ANY;
 		const struct slice key = it->item.key;
 		char *to = m->keys + m->len;
 
@@ -177,6 +188,64 @@ mark_span(struct marking *m, struct span span)
 			from = name.ptr + name.len;
 		}
 	} while (m->is_full);
+}
+
+/* ---------------------------------------------------------------- the base */
+
+void
+mark_keep_base(struct replicate *r, uint64_t epoch)
+{
+	struct mark_walk *walk = &r->mark_walk;
+
+	ASSERT(lock_is_held(&r->lock));
+	walk->has_base = r->marked_epoch == epoch && !walk->runs && !replicate_discards(r);
+	walk->moved = span_origin(r, SPAN_STORE);
+}
+
+void
+mark_return_to_base(struct replicate *r, uint64_t epoch)
+{
+	ASSERT(lock_is_held(&r->lock));
+	r->mark_walk.base_epoch = epoch;
+}
+
+void
+mark_forget_base(struct replicate *r)
+{
+	ASSERT(lock_is_held(&r->lock));
+	r->mark_walk.has_base = false;
+}
+
+bool
+mark_uses_recording(const struct replicate *r)
+{
+	ASSERT(lock_is_held(&r->lock));
+	return r->mark_walk.runs && r->mark_walk.undoes;
+}
+
+static bool
+can_undo(const struct replicate_worker *w)
+{
+	const struct replicate *r = w->replicate;
+
+	return r->mark_walk.has_base && partial_is_complete(&r->partial) &&
+	    w->placement.stale == NULL;
+}
+
+void
+replicate_expect_failback(struct replicate *r)
+{
+	lock_take(&r->lock);
+	r->mark_walk.waits_until = r->transport->clock() + FAILBACK_US;
+	lock_release(&r->lock);
+}
+
+static bool
+expects_failback(const struct replicate_worker *w)
+{
+	const struct replicate *r = w->replicate;
+
+	return !w->eligible && can_undo(w) && r->transport->clock() < r->mark_walk.waits_until;
 }
 
 /* ---------------------------------------------------------------- the walk */
@@ -217,8 +286,42 @@ mark_begin(struct replicate_worker *w, uint64_t discard)
 	walk->epoch = w->placement.epoch;
 	walk->discard = discard;
 	walk->ranges = discard != 0 ? load_acquire(&r->discarded) : NULL;
-	walk->at = span_origin(r->store);
+	walk->has_base &= discard == 0;
+	walk->undoes = can_undo(w) && walk->base_epoch == w->placement.epoch;
+	walk->source = SPAN_STORE;
+	walk->at = span_origin(r, SPAN_STORE);
+	if (walk->has_base)
+		walk->at.steps = walk->moved.steps;
+	walk->end = walk->undoes ? walk->moved.next : walk->at.steps;
 	store_relaxed(&walk->runs, true);
+}
+
+/* Returns false if no span is left. */
+static bool
+take_span(struct replicate *r, struct span *span)
+{
+	struct mark_walk *walk = &r->mark_walk;
+
+	if (walk->at.next == walk->end && walk->undoes && walk->source == SPAN_STORE) {
+		walk->source = SPAN_CHANGED;
+		walk->at = span_origin(r, SPAN_CHANGED);
+		walk->end = walk->at.steps;
+	}
+	if (walk->at.next == walk->end)
+		return false;
+	*span = span_at(r, walk->source, walk->at);
+	if (walk->source == SPAN_STORE)
+		span->count = MIN(span->count, MIN(MARK_STEPS, walk->end - walk->at.next));
+	walk->at.next += span->count;
+	if (!walk->undoes)
+		walk->moved.next = MAX(walk->moved.next, walk->at.next);
+	return true;
+}
+
+static bool
+is_at_end(const struct mark_walk *walk)
+{
+	return walk->at.next == walk->end && (!walk->undoes || walk->source == SPAN_CHANGED);
 }
 
 /* Ends the walk if all marks are right. Where items could be stale, the walk may have removed copies
@@ -231,7 +334,7 @@ mark_finish(struct replicate_worker *w)
 	struct mark_walk *walk = &r->mark_walk;
 
 	ASSERT(w->id == 0 && lock_is_held(&r->lock));
-	if (!is_current(w, walk) || walk->at.next < walk->at.steps || walk->busy > 0)
+	if (!is_current(w, walk) || !is_at_end(walk) || walk->busy > 0)
 		return;
 	if (walk->discard != 0 || w->placement.stale != NULL)
 		lacks_request_all(r, "this node has dropped stale items");
@@ -239,6 +342,8 @@ mark_finish(struct replicate_worker *w)
 		store_release(&r->discards_done, walk->discard);
 	else
 		store_release(&r->marked_epoch, w->placement.epoch);
+	if (walk->undoes)
+		walk->moved.next = 0;
 	store_relaxed(&walk->runs, false);
 }
 
@@ -249,18 +354,15 @@ mark_go_on(struct replicate_worker *w, uint64_t until)
 	struct mark_walk *walk = &r->mark_walk;
 	struct marking m; /* an initializer would clear the keys */
 	bool has_time = true;
+	struct span span;
 
 	ASSERT(replicate_worker_is_own(w));
 	if (!mark_runs(r))
 		return false;
 	m.worker = w;
 	lock_take(&r->lock);
-	while (has_time && is_current(w, walk) && walk->at.next < walk->at.steps) {
-		struct span span = span_at(r->store, walk->at);
-
-		span.count = MIN(span.count, MARK_STEPS);
+	while (has_time && is_current(w, walk) && take_span(r, &span)) {
 		m.walk = *walk;
-		walk->at.next += span.count;
 		walk->busy++;
 		lock_release(&r->lock);
 		mark_span(&m, span);
@@ -286,7 +388,7 @@ mark_progress(struct replicate *r, struct replicate_progress *p)
 	lock_take(&r->lock);
 	if (r->mark_walk.runs) {
 		p->steps_done += r->mark_walk.at.next;
-		p->steps_total += r->mark_walk.at.steps;
+		p->steps_total += r->mark_walk.end;
 	}
 	lock_release(&r->lock);
 }
@@ -330,13 +432,16 @@ begin_if_due(struct replicate_worker *w)
 	if (discard != r->discards_done) {
 		if (!walk->runs || walk->discard != discard)
 			mark_begin(w, discard);
-	} else if (!all_workers_have_placement(w)) {
 		return;
-	} else if (r->marked_epoch >= w->placement.own_since) {
-		store_release(&r->marked_epoch, w->placement.epoch);
-	} else if (!is_current(w, walk)) {
-		mark_begin(w, 0);
 	}
+	if (!all_workers_have_placement(w))
+		return;
+	if (r->marked_epoch >= w->placement.held_since)
+		store_release(&r->cleaned_epoch, w->placement.epoch);
+	if (r->marked_epoch >= w->placement.own_since)
+		store_release(&r->marked_epoch, w->placement.epoch);
+	else if (!is_current(w, walk) && !expects_failback(w))
+		mark_begin(w, 0);
 }
 
 static bool

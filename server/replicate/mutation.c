@@ -116,9 +116,13 @@ observe_eviction(struct replicate *r, const struct store_mutation *m)
 		    seqno);
 		return;
 	}
-	/* A replica does not report an eviction back to the primary that ordered it. */
-	if (m->origin == STORE_FROM_PEER)
+	/* A replica does not report an eviction back to the primary that ordered it, nor one that a
+	 * fault of its flash disk has caused. */
+	if (m->origin == STORE_FROM_PEER) {
+		if (replicate_current == NULL || !replicate_current->follows_eviction)
+			partial_lapse_all(r);
 		return;
+	}
 	raise_relaxed(&r->evicted_copy, seqno | EVICTED_GRAIN);
 	if (m->view->type != STORE_STRING && structure_view_is_tree(m->view))
 		backoff_begin(r, m->key);

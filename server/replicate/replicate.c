@@ -31,6 +31,7 @@ replicate_new(const struct replicate_options *options)
 	r->begun = r->transport->clock();
 	lock_init(&r->lock, LOCK_MUTATIONS);
 	shared_walk_init(&r->walk);
+	partial_init(r);
 	r->deleted = tombstones_new(TOMBSTONES);
 	r->stamps = tombstones_new(TOMBSTONES);
 	r->workers = calloc(options->workers, sizeof(struct replicate_worker *));
@@ -66,6 +67,7 @@ replicate_free(struct replicate **rp)
 	backlog_fini(&r->background);
 	tombstones_free(&r->deleted);
 	tombstones_free(&r->stamps);
+	partial_fini(r);
 	shared_walk_fini(&r->walk);
 	lock_fini(&r->lock);
 	free(r->notes);
@@ -107,6 +109,7 @@ replicate_peer_get(struct replicate *r, uint64_t id)
 	if (peer == NULL && (peer = peer_new(r)) != NULL) {
 		peer->id = id;
 		peer->round_worker = next_round_worker(r);
+		peer->replicate = r;
 		peer->transport = r->transport;
 		LIST_INSERT_HEAD(&r->peers, peer, entry);
 	}

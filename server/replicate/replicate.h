@@ -108,6 +108,7 @@ struct replicate_placement {
 	 * nodes (cluster/changes.h). NULL: since EPOCH, and OWN_SINCE means nothing. */
 	const uint64_t *shared_since;
 	uint64_t own_since;
+	uint64_t held_since; /* like OWN_SINCE, but whichever of its keys it is the primary of */
 
 	/* Tells which items are stale: this node has them from a topology before, and may have
 	 * missed changes since (cluster/agreement/stale.h). STALE is NULL where none are. */
@@ -301,6 +302,11 @@ enum replicate_lack replicate_lacks_any(
 /* Has this node compare all that it shares with the node NODE_ID, whether the two have done so or not. */
 void replicate_compare(struct replicate *r, uint64_t node_id);
 
+/* replicate_compare, and replicate_doubt with SOURCE_BEHIND, if a topology change is the only reason.
+ * A partial resync may be enough then (partial/partial.h). */
+void replicate_compare_changes(struct replicate *r, uint64_t node_id);
+void replicate_doubt_changes(struct replicate *r, uint64_t node_id);
+
 /* How far this node's items can be trusted in the ranges whose primary is NODE_ID. replicate_doubt
  * lowers that to TRUST until a resync with the node is complete; replicate_vouch restores it. */
 enum source_trust replicate_trust(struct replicate *r, uint64_t node_id);
@@ -468,6 +474,13 @@ void replicate_notify_acked(struct replicate_worker *w, void (*call)(void *conte
  * STORE_COPY this node is the primary in that topology. 0 = there is none yet. Any thread. */
 uint64_t replicate_marked_epoch(const struct replicate *r);
 
+/* The epoch of the last topology for which no item is left to remove. Any thread. */
+uint64_t replicate_cleaned_epoch(const struct replicate *r);
+
+/* This node has failed over, and will probably fail back within a second. So the walk waits for that
+ * long, if the failback would make it needless. For the cluster's thread. */
+void replicate_expect_failback(struct replicate *r);
+
 /* Removes the item of KEY where it is stale. To be called before a command looks at the key, as
  * long as items can be stale. */
 void replicate_remove_if_stale(struct replicate_worker *w, const struct store_key *key);
@@ -507,7 +520,7 @@ struct replicate_stats {
 
 /* The figures of the process. */
 struct replicate_totals {
-	uint64_t backlog_bytes, backlog_used, tombstones, forgotten;
+	uint64_t backlog_bytes, backlog_used, changed_bytes, tombstones, forgotten;
 };
 
 /* Any thread. */

@@ -23,10 +23,10 @@ struct round_pass {
 	const struct replicate_peer *peer;
 	uint64_t seed;
 	int64_t skew; /* see compare_shift_expiry */
-	bool lists;
+	enum pass_kind kind;
 	bool has_omitted;        /* atomic */
-	struct digest_set parts; /* if it LISTS */
-	uint64_t sums[];         /* otherwise; atomic, and LOCK_WALK orders them before the read */
+	struct digest_set parts; /* of PASS_ITEMS */
+	uint64_t sums[]; /* of PASS_DIGESTS; atomic, and LOCK_WALK orders them before the read */
 };
 
 /* ---------------------------------------------------------------- visits */
@@ -83,19 +83,38 @@ is_listed_by_first(void *context, struct slice key)
 	return is_listed(pass_of(&v->claim->shares[0]), key);
 }
 
+/* Returns room for SIZE bytes in the block of SHARE, or NULL. */
+static char *
+extend(struct walk_share *share, size_t size)
+{
+	const size_t head = share->out.len == 0 ? sizeof(struct walk_block) : 0;
+	char *to = buffer_extend(&share->out, head + size);
+
+	return to != NULL ? to + head : NULL;
+}
+
+static void
+list_key(struct walk_share *share, struct slice key)
+{
+	char *to = extend(share, 1 + key.len);
+
+	if (to == NULL)
+		return;
+	to[0] = (char)key.len;
+	memcpy(to + 1, key.ptr, key.len);
+}
+
 static void
 list_item(struct visit *v, struct walk_share *share, uint32_t point, struct digest_item *item)
 {
 	const struct round_pass *pass = pass_of(share);
-	const size_t head = share->out.len == 0 ? sizeof(struct walk_block) : 0;
 	char *to;
 
-	if (!is_listed(pass, item->key))
+	if (pass->kind == PASS_ITEMS && !is_listed(pass, item->key))
 		return;
 	compare_add_trust(v->worker, pass->peer, share->node, point, item);
-	to = buffer_extend(&share->out, head + LISTED_HEAD + item->key.len);
-	if (to != NULL)
-		(void)listed_write(to + head, item);
+	if ((to = extend(share, LISTED_HEAD + item->key.len)) != NULL)
+		(void)listed_write(to, item);
 }
 
 static void
@@ -104,11 +123,15 @@ visit_for(struct visit *v, struct walk_share *share, const struct span_item *fro
 	struct round_pass *pass = pass_of(share);
 	struct digest_item item = from->item;
 
+	if (pass->kind == PASS_CHANGED_KEYS)
+		list_key(share, item.key);
+	if (pass->kind == PASS_CHANGED_KEYS || !from->is_found)
+		return;
 	compare_shift_expiry(&item, pass->skew);
-	if (pass->lists)
-		list_item(v, share, from->point, &item);
-	else
+	if (pass->kind == PASS_DIGESTS)
 		digest_item(v, pass, &item);
+	else
+		list_item(v, share, from->point, &item);
 }
 
 /* An item belongs to the rounds with its other holders, if this node is one of its holders. */
@@ -166,7 +189,7 @@ static uint64_t
 visit_claim(struct replicate_worker *w, struct walk_claim *claim)
 {
 	struct visit v; /* an initializer would clear FIRST for the largest cluster */
-	struct span_ops ops = {.visit = visit_items};
+	struct span_ops ops = {.visit = visit_items, .needs_only_keys = true};
 	bool lists = false;
 	uint64_t work;
 
@@ -175,10 +198,12 @@ visit_claim(struct replicate_worker *w, struct walk_claim *claim)
 	v.all_hold = placement_all_hold(w);
 	v.count = 0;
 	link_shares(&v);
-	for (unsigned k = 0; k < claim->count; k++)
-		lists |= pass_of(&claim->shares[k])->lists;
+	for (unsigned k = 0; k < claim->count; k++) {
+		lists |= pass_of(&claim->shares[k])->kind != PASS_DIGESTS;
+		ops.needs_only_keys &= pass_of(&claim->shares[k])->kind == PASS_CHANGED_KEYS;
+	}
 	ops.needs_points = lists || !v.all_hold;
-	if (lists && claim->count == 1)
+	if (claim->count == 1 && pass_of(&claim->shares[0])->kind == PASS_ITEMS)
 		ops.wants = is_listed_by_first;
 	work = span_visit(w, claim->span, &ops, &v);
 	add_terms(&v);
@@ -229,10 +254,11 @@ shared_of(const struct round_walk *walk)
 }
 
 bool
-round_walk_begin(struct round_walk *walk, const struct lacks_round *round, uint64_t seed,
-    const struct digest_set *parts)
+round_walk_begin(struct round_walk *walk, const struct lacks_round *round, enum pass_kind kind,
+    uint64_t seed, const struct digest_set *parts)
 {
 	const struct replica_session *session = walk->session;
+	const enum span_source source = kind <= PASS_ITEMS ? SPAN_STORE : SPAN_CHANGED;
 	struct round_pass *pass;
 
 	ASSERT(!round_walk_has_begun(walk));
@@ -240,17 +266,17 @@ round_walk_begin(struct round_walk *walk, const struct lacks_round *round, uint6
 		walk->is_complete = true;
 		return true;
 	}
-	pass =
-	    calloc(1, sizeof(*pass) + (parts == NULL ? DIGEST_PARTS * sizeof(pass->sums[0]) : 0));
+	pass = calloc(
+	    1, sizeof(*pass) + (kind == PASS_DIGESTS ? DIGEST_PARTS * sizeof(pass->sums[0]) : 0));
 	if (pass == NULL)
 		return false;
 	pass->peer = session->peer;
 	pass->seed = seed;
 	pass->skew = compare_skew(session, round->initiator);
-	pass->lists = parts != NULL;
-	if (parts != NULL)
+	pass->kind = walk->kind = kind;
+	if (kind == PASS_ITEMS)
 		pass->parts = *parts;
-	if (!shared_walk_join(session, &pass->base, round->background)) {
+	if (!shared_walk_join(session, &pass->base, source, round->background)) {
 		free(pass);
 		return false;
 	}
@@ -303,7 +329,7 @@ bool
 round_walk_read_digest(struct round_walk *walk, struct digest *digest)
 {
 	if (take(walk)) {
-		ASSERT(!walk->pass->lists && walk->pass->seed == digest->seed);
+		ASSERT(walk->kind == PASS_DIGESTS && walk->pass->seed == digest->seed);
 		memcpy(digest->parts, walk->pass->sums, sizeof(digest->parts));
 		leave(walk);
 	}
@@ -322,7 +348,8 @@ round_walk_read_list(struct round_walk *walk, char *to, size_t wanted)
 	while (walk->blocks != NULL && len < wanted) {
 		const struct buffer *memory = &walk->blocks->memory;
 		const char *from = memory->data + sizeof(struct walk_block) + walk->at;
-		const size_t size = listed_size(from);
+		const size_t size = walk->kind == PASS_CHANGED_KEYS ? 1u + (unsigned char)from[0]
+								    : listed_size(from);
 
 		memcpy(to + len, from, size);
 		len += size;

@@ -19,21 +19,28 @@ struct replicate_worker;
 struct round_pass;
 struct walk_block;
 
+enum pass_kind {
+	PASS_DIGESTS,
+	PASS_ITEMS,        /* of some partitions, with this node's trust (compare_add_trust) */
+	PASS_CHANGED_KEYS, /* the recorded keys (partial/partial.h), each after its length in a byte */
+	PASS_CHANGED_ITEMS, /* like PASS_ITEMS, for those keys */
+};
+
 /* Zeroed but for SESSION, it is before its first pass. */
 struct round_walk {
 	struct replica_session *session;
 	struct round_pass *pass;   /* NULL = none has begun, or it is complete */
 	struct walk_block *blocks; /* listed items that were not read yet */
 	size_t at;                 /* bytes of the first block that were */
-	bool is_complete;          /* all items are visited */
-	bool has_omitted;          /* memory was out for some listed items */
+	enum pass_kind kind;
+	bool is_complete; /* all items are visited */
+	bool has_omitted; /* memory was out for some listed items */
 	bool has_turn;
 };
 
-/* Begins a pass of ROUND. With PARTS it lists the items of these partitions, with this node's trust
- * (compare_add_trust); otherwise it computes digests. False if memory is out. */
-bool round_walk_begin(struct round_walk *walk, const struct lacks_round *round, uint64_t seed,
-    const struct digest_set *parts);
+/* Begins a pass of ROUND. Only PASS_ITEMS reads PARTS. False if memory is out. */
+bool round_walk_begin(struct round_walk *walk, const struct lacks_round *round, enum pass_kind kind,
+    uint64_t seed, const struct digest_set *parts);
 
 /* Gives up the pass, if there is one. WALK is ready for the next, and keeps its turn. */
 void round_walk_reset(struct round_walk *walk);
@@ -53,7 +60,7 @@ bool round_walk_has_news(const struct round_walk *walk);
 /* Whether the digests are complete. The first call that finds them so writes them to DIGEST. */
 bool round_walk_read_digest(struct round_walk *walk, struct digest *digest);
 
-/* Moves whole items, as in a LIST frame, to TO, and returns their bytes. It stops once it has
+/* Moves whole items, as in a LIST frame, or keys to TO, and returns their bytes. It stops once it has
  * WANTED bytes, so TO needs room for one item more. */
 size_t round_walk_read_list(struct round_walk *walk, char *to, size_t wanted);
 

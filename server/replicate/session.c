@@ -176,7 +176,7 @@ replica_session_up(struct replicate_worker *w, void *link, unsigned node, uint64
 	session->link = link;
 	w->is_quiet = false;
 	session->peer_incarnation = incarnation;
-	session->is_before_0_4 = session->is_before_0_5 = false;
+	session->is_before_0_4 = session->is_before_0_5 = session->is_before_0_6 = false;
 	credit_init(session);
 	store_relaxed(&session->counts.links, outgoing);
 	edit_followers_meet(w->replicate, session->peer, incarnation);
@@ -449,10 +449,13 @@ replica_session_check_epoch(struct replica_session *session, const struct frame 
 	bool anti_entropy = frame->type == FRAME_REPLICATE ? frame->flags & DATA_ANTI_ENTROPY
 							   : is_comparing(frame->type);
 
-	if (frame->type == FRAME_REPLICATE || anti_entropy)
-		if (frame->epoch < placement_since(w, session->node) ||
-		    (anti_entropy && frame->epoch > w->placement.epoch))
-			anti_entropy_request(session->peer, "a frame is from another topology");
+	if (frame->type != FRAME_REPLICATE && !anti_entropy)
+		return;
+	if (unlikely(frame->epoch > w->placement.epoch))
+		partial_note_ahead(w->replicate, frame->epoch);
+	if (frame->epoch < placement_since(w, session->node) ||
+	    (anti_entropy && frame->epoch > w->placement.epoch))
+		lacks_request_changes(session->peer, "a frame is from another topology");
 }
 
 void

@@ -26,6 +26,7 @@
 
 struct walk_slot {
 	struct walk_pass *pass; /* NULL = the slot is free */
+	enum span_source source;
 	struct store_scan at;
 	uint32_t left;    /* steps that are not claimed yet */
 	unsigned claims;  /* that are not released yet */
@@ -72,8 +73,8 @@ walk_blocks_pop(struct walk_block **blocks)
 static bool
 is_beside(const struct walk_slot *s, const struct walk_slot *other)
 {
-	return s->left > 0 && s->background == other->background && s->at.next == other->at.next &&
-	    s->at.steps == other->at.steps;
+	return s->left > 0 && s->background == other->background && s->source == other->source &&
+	    s->at.next == other->at.next && s->at.steps == other->at.steps;
 }
 
 /* ---------------------------------------------------------------- the session's worker */
@@ -128,12 +129,14 @@ note_placement(struct walk_slot *s, const struct replica_session *session)
 }
 
 bool
-shared_walk_join(const struct replica_session *session, struct walk_pass *pass, bool background)
+shared_walk_join(const struct replica_session *session, struct walk_pass *pass,
+    enum span_source source, bool background)
 {
 	struct replicate *r = session->worker->replicate;
 	struct shared_walk *walk = &r->walk;
-	const struct store_scan origin = span_origin(r->store);
+	const struct store_scan origin = span_origin(r, source);
 	struct walk_slot joining = {.pass = pass,
+	    .source = source,
 	    .at = origin,
 	    .left = origin.steps,
 	    .credit = CREDIT_FIRST_US,
@@ -276,7 +279,7 @@ static void
 claim_beside(struct shared_walk *walk, const struct replicate_worker *w,
     const struct walk_slot *leader, struct walk_claim *claim)
 {
-	claim->span = span_at(w->replicate->store, leader->at);
+	claim->span = span_at(w->replicate, leader->source, leader->at);
 	for (const struct walk_slot *s = walk->slots; s < walk->slots + walk->count; s++) {
 		if (!is_beside(s, leader) || !is_ready(s, w))
 			continue;

@@ -69,9 +69,9 @@ void shared_walk_fini(struct shared_walk *walk);
 /* ---------------------------------------------------------------- the session's worker */
 
 /* False if memory is out: PASS is still the caller's then. Background passes share spans only with
- * each other. */
-bool shared_walk_join(
-    const struct replica_session *session, struct walk_pass *pass, bool background);
+ * each other, and so do those with the same SOURCE. */
+bool shared_walk_join(const struct replica_session *session, struct walk_pass *pass,
+    enum span_source source, bool background);
 
 /* The worker of SESSION has taken a new placement. */
 void shared_walk_follow(const struct replica_session *session, const struct walk_pass *pass);

@@ -45,6 +45,7 @@ shortfall_note(
 	trace_peer(session->peer, "write refused",
 	    causes == ABOVE_ITEM_SIZE ? "the item exceeds -I"
 				      : "this node has no memory for the item");
+	partial_lapse(session->peer);
 	causes |= load_relaxed(all) & TORN;
 	(void)__atomic_fetch_or(all, causes | causes << RECENT_SHIFT, __ATOMIC_SEQ_CST);
 }

@@ -30,6 +30,7 @@
 #include "server/replicate/heat.h"
 #include "server/replicate/mark.h"
 #include "server/replicate/pace.h"
+#include "server/replicate/partial/partial.h"
 #include "server/replicate/reclaim.h"
 #include "server/replicate/refusals.h"
 #include "server/replicate/replicate.h"
@@ -58,7 +59,7 @@ struct peer_counts {
 	uint64_t sent, applied, stale, refused, resumes, overruns;
 	uint64_t comparisons, parts_compared, parts_differing, compared_sent;
 	uint64_t heat_sent, heat_applied, declined;
-	uint64_t checks, differences;
+	uint64_t checks, differences, partial_resyncs;
 	uint64_t edit_bytes, edits_missed, tree_copies;
 	uint64_t delays[DELAYS];
 
@@ -99,6 +100,7 @@ struct replicate_peer {
 	/* Never changed. */
 	uint64_t id;
 	unsigned round_worker; /* the worker that begins the rounds with it */
+	struct replicate *replicate;
 	const struct replicate_transport *transport;
 	struct edit_follower *followers; /* one for each edit log */
 	struct tombstones *refusals;     /* the last change of a key that the peer will not get */
@@ -173,6 +175,7 @@ struct replicate_peer {
 	uint64_t shortfall; /* atomic; see shortfall.c */
 	uint64_t long_copy_until; /* the same */
 
+	struct partial_peer partial;
 	struct peer_waivers waivers;
 	struct freshness freshness;
 	struct handover handover; /* the last one that the peer has announced */
@@ -246,6 +249,7 @@ struct replica_session {
 	bool is_level;      /* see level.h */
 	bool is_before_0_4; /* the peer on the last link knows no RECORD_PATCH */
 	bool is_before_0_5; /* nor RECORD_MOVE */
+	bool is_before_0_6; /* nor partial rounds */
 
 	/* From the peer's ACKs; in an incoming session, as last sent. */
 	struct room_report report;
@@ -358,11 +362,12 @@ struct replicate_worker {
 	struct replica_session *outgoing[RING_NODES_MAX]; /* by node */
 	struct walk_claim claim;                          /* empty between two spans */
 	enum { WALKS_NOT, WALKS_SOON, WALKS_NOW } walks;  /* see continue_walks in turn.c */
-	bool has_written;   /* a client's write was executed on this worker */
-	bool eligible;      /* this node is, by PLACEMENT */
-	bool checks;        /* a background round that this worker began is under way */
-	bool tracks_level;  /* a pool had journal=no in the last turn */
-	bool has_full_peer; /* one has reported a lack of room since before the last tick */
+	bool has_written;      /* a client's write was executed on this worker */
+	bool eligible;         /* this node is, by PLACEMENT */
+	bool checks;           /* a background round that this worker began is under way */
+	bool follows_eviction; /* it is applying one that a peer has reported */
+	bool tracks_level;     /* a pool had journal=no in the last turn */
+	bool has_full_peer;    /* one has reported a lack of room since before the last tick */
 
 	/* Entries up to this number were appended under an earlier placement, or while items could
 	 * be stale: whether a peer is to get them must be asked of the ring. */
@@ -416,6 +421,7 @@ struct replicate_worker {
 
 	/* Atomic; the worker writes, worker 0 reads: the epoch of PLACEMENT. */
 	uint64_t epoch;
+	uint64_t seeded; /* the same: the number of the last recording; see partial_seed */
 
 	/* The worker changes the list with the lock held; others read it with the lock held. */
 	struct replica_sessions sessions;
@@ -471,11 +477,12 @@ struct replicate {
 	unsigned finished;   /* workers; see replicate_finish */
 
 	/* Atomic. */
-	uint64_t blocker;      /* see admission_take_blocker */
-	uint32_t *wins;        /* see wins.h */
-	uint64_t progress;     /* see progress.h */
-	uint64_t random;       /* the seeds of anti-entropy */
-	uint64_t marked_epoch; /* see replicate_marked_epoch */
+	uint64_t blocker;       /* see admission_take_blocker */
+	uint32_t *wins;         /* see wins.h */
+	uint64_t progress;      /* see progress.h */
+	uint64_t random;        /* the seeds of anti-entropy */
+	uint64_t marked_epoch;  /* see replicate_marked_epoch */
+	uint64_t cleaned_epoch; /* see replicate_cleaned_epoch */
 	uint64_t
 	    copied_until; /* by --refill-rate: when what was sent so far would be over, by the transport's clock */
 	bool has_written;      /* a client's write was executed on some worker */
@@ -505,6 +512,7 @@ struct replicate {
 
 	struct shared_walk walk;
 	struct mark_walk mark_walk;
+	struct partial partial;
 
 	struct lock lock; /* guards what follows */
 	struct replicate_worker **workers;

@@ -108,6 +108,7 @@ replicate_stats(struct replicate *r, uint64_t node_id, struct replicate_stats *s
 	add_times(r, peer, now, stats);
 	lock_release(&r->lock);
 	stats->sent = sum.sent;
+	stats->partial_resyncs = sum.partial_resyncs;
 	stats->applied = sum.applied;
 	stats->stale = sum.stale;
 	stats->refused = sum.refused;
@@ -151,6 +152,7 @@ replicate_totals(struct replicate *r, struct replicate_totals *totals)
 		totals->backlog_used +=
 		    load_relaxed(&w->backlog.head) - load_relaxed(&w->backlog.tail);
 	}
+	totals->changed_bytes = load_relaxed(&r->partial.keys.bytes);
 	lock_release(&r->lock);
 }
 
@@ -178,6 +180,8 @@ tell_totals(struct stats_sink *sink, const struct cluster_worker *cw)
 	    backlog_bytes, GAUGE, "bytes", totals.backlog_bytes, "size of the replication backlog");
 	STAT(backlog_used, GAUGE, "bytes", totals.backlog_used,
 	    "memory in use in the replication backlog");
+	STAT(changed_bytes, GAUGE, "bytes", totals.changed_bytes,
+	    "memory for the changed keys that partial resyncs compare");
 	STAT(tombstones, GAUGE, "keys", totals.tombstones, "tombstones of deleted keys");
 	STAT(forgotten, GAUGE, "number", totals.forgotten,
 	    "highest version among discarded tombstones");

@@ -654,6 +654,8 @@ stream_mark_refused(struct replica_session *session, uint64_t position, uint64_t
 	struct backlog_entry *e;
 
 	trace_peer(session->peer, "writes not confirmed", "it has refused them");
+	if (!all)
+		partial_lapse(session->peer);
 	while (at < position && (e = backlog_next(b, &at)) != NULL)
 		if ((all || e->what == BACKLOG_SET || is_old_delete(session->worker, e) ||
 			(e->what == BACKLOG_TOUCH && DURABLE(WHOLE_TOUCH, session->worker))) &&

@@ -50,9 +50,12 @@ take_background(struct replicate_worker *w)
 		r->background_taken = r->background.tail;
 		lacks_request_all(r, "the backlog of the background threads overflowed");
 	}
-	while ((e = backlog_next(&r->background, &r->background_taken)) != NULL)
-		(void)backlog_append(&w->backlog, (enum backlog_what)e->what,
-		    slice_of(e->key, e->nkey), e->seqno, 0);
+	while ((e = backlog_next(&r->background, &r->background_taken)) != NULL) {
+		const struct slice key = slice_of(e->key, e->nkey);
+
+		partial_note_name(r, key);
+		(void)backlog_append(&w->backlog, (enum backlog_what)e->what, key, e->seqno, 0);
+	}
 	store_relaxed(&r->background_pending, false);
 	lock_release(&r->lock);
 }
@@ -439,6 +442,7 @@ replicate_tick(struct replicate_worker *w)
 	memset(w->headroom, HEADROOM_UNKNOWN, sizeof(w->headroom));
 	w->is_quiet = false;
 	heat_tick(w);
+	partial_tick(w);
 	reclaim_tick(w);
 	reserve_tick(w);
 	if (DURABLE(ADMISSION, w))

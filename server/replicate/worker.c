@@ -113,7 +113,7 @@ take_changes(struct replicate_worker *w, const struct replicate_placement *place
 		w->shared_since[i] = since != NULL ? since[i] : placement->epoch;
 	w->placement.shared_since = w->shared_since;
 	if (since == NULL)
-		w->placement.own_since = placement->epoch;
+		w->placement.own_since = w->placement.held_since = placement->epoch;
 	ASSERT(w->placement.own_since <= placement->epoch);
 }
 
@@ -127,6 +127,7 @@ replicate_set_placement(struct replicate_worker *w, const struct replicate_place
 	ASSERT(placement->count <= RING_NODES_MAX && placement->epoch >= w->placement.epoch);
 	LIST_FOREACH(session, &w->sessions, entry)
 		applier_finish(session);
+	partial_take_placement(w, placement->epoch);
 	/* Another kind of ring has other points for all keys. */
 	if (other_ring)
 		memset(w->point_cache, 0, POINT_CACHE * sizeof(w->point_cache[0]));

@@ -279,7 +279,7 @@ catch_up(void)
 {
 	publish_at(subject, DRAINED);
 	for (unsigned i = 0; i < subject; i++)
-		replicate_compare(
+		replicate_compare_changes(
 		    timed.nodes[subject].cluster.replicate, timed.nodes[i].cluster.node_id);
 	settle();
 	publish(ELIGIBLE);

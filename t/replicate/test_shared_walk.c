@@ -42,7 +42,8 @@ join(bool background)
 {
 	struct walk_pass *pass = malloc(sizeof(*pass));
 
-	cr_assert(pass != NULL && shared_walk_join(worker(0)->outgoing[1], pass, background));
+	cr_assert(
+	    pass != NULL && shared_walk_join(worker(0)->outgoing[1], pass, SPAN_STORE, background));
 	return pass;
 }
 

@@ -19,6 +19,7 @@
 #include "server/membership/repair/inherit.h"
 #include "server/membership/thread.h"
 #include "server/replicate/custody.h"
+#include "server/replicate/partial/partial.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
 
@@ -101,14 +102,17 @@ pass(struct passage *p, struct topology *from, const struct topology *to)
 	uint64_t until = topology_epoch(to);
 	struct stale_ownership *stale;
 	struct map_set dropped;
-	const bool drops = inherit(p->cl, from, to, &dropped);
-	bool same;
+	bool drops, same;
 
+	partial_pass(p->cl->replicate, from, to, p->cl->node_id);
+	drops = inherit(p->cl, from, to, &dropped);
 	custody_pass(p->cl->replicate, from, to, &dropped);
 	learner_follow(p->cl, from, to);
 	regroup_note(p->regrouping, from, to);
 	unchanged_follow(&p->unchanged, from, to, p->cl->node_id);
-	same = p->unchanged.own < until;
+	if (drops)
+		p->unchanged.held = until;
+	same = p->unchanged.held < until;
 	if (p->has_kept_all)
 		p->has_kept_all = !drops && stale_ownership_keeps_all(from, to, p->cl->node_id);
 	if ((p->clean || same) && !drops) {
@@ -219,7 +223,7 @@ retire(struct cluster *cl, const struct topology *t, struct regrouping *regroupi
 	const struct topology *resumed = is_newer_than_history(cl) ? old : cl->resumes_from;
 	const bool durable = topology_is_durable(t);
 	bool known = resumed != NULL || knows_all_until(cl, old, t);
-	uint64_t since = cl->unchanged.epoch == epoch ? cl->unchanged.own : epoch;
+	uint64_t since = cl->unchanged.epoch == epoch ? cl->unchanged.held : epoch;
 	bool clean = replicate_marked_epoch(cl->replicate) >= since,
 	     goes_on = (known || durable) && !clean;
 	struct passage p = {cl, cl->unchanged, goes_on ? cl->stale : NULL, clean, regrouping,

@@ -107,12 +107,21 @@ warn_of_drops(const struct heritage *h)
 	return any;
 }
 
+static void
+doubt(struct cluster *cl, uint64_t id, enum source_trust trust)
+{
+	if (trust == SOURCE_BEHIND)
+		replicate_doubt_changes(cl->replicate, id);
+	else
+		replicate_doubt(cl->replicate, id, trust);
+}
+
 void
 inherit_doubt_all(struct cluster *cl, const struct topology *t, enum source_trust trust)
 {
 	for (unsigned i = 0; i < topology_count(t); i++)
 		if (topology_node(t, i)->id != cl->node_id && !topology_node(t, i)->witness)
-			replicate_doubt(cl->replicate, topology_node(t, i)->id, trust);
+			doubt(cl, topology_node(t, i)->id, trust);
 }
 
 /* A process that has just started may have stray records of a primary that was failed over. */
@@ -220,12 +229,15 @@ inherit(struct cluster *cl, const struct topology *from, const struct topology *
 		pass_range(&h, (uint32_t)arcs.begin);
 	for (unsigned i = 0; i < topology_count(to); i++)
 		if (h.moved[i] != SOURCE_CURRENT)
-			replicate_doubt(cl->replicate, topology_node(to, i)->id, h.moved[i]);
+			doubt(cl, topology_node(to, i)->id, h.moved[i]);
 	if (topology_is_durable(to) && is_eligible(from, cl->node_id) &&
 	    !is_eligible(to, cl->node_id))
 		inherit_doubt_all(cl, to, SOURCE_VOID);
 	else if (loses_trust(cl, from, to))
 		inherit_doubt_all(cl, to, SOURCE_BEHIND);
+	if (votes_rule(cl) && is_eligible(from, cl->node_id) && !is_eligible(to, cl->node_id) &&
+	    !handover_was_planned(cl, from, to))
+		replicate_expect_failback(cl->replicate);
 	if (h.refills)
 		replicate_refill(cl->replicate, topology_epoch(to));
 	note_takeover(&h);

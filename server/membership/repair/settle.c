@@ -330,7 +330,7 @@ compare_all(const struct membership_thread *t)
 
 	for (unsigned i = 0; i < topology_count(top); i++)
 		if (topology_node(top, i)->id != t->cluster->node_id)
-			replicate_compare(t->cluster->replicate, topology_node(top, i)->id);
+			replicate_compare_changes(t->cluster->replicate, topology_node(top, i)->id);
 }
 
 /* Returns a number that tells apart which nodes own keys by T. */
@@ -387,7 +387,7 @@ has_all_items(const struct membership_thread *t)
 	if (!t->settle.lost)
 		return lacks(t, 1, false, is_ineligible) == REPLICATE_LACKS_NONE;
 	/* Until then items may go that have just come (server/replicate/mark.c). */
-	return replicate_marked_epoch(cl->replicate) == epoch &&
+	return replicate_cleaned_epoch(cl->replicate) == epoch &&
 	    !replicate_discards(cl->replicate) &&
 	    (t->learner.complete_in == epoch || is_eligible(cl)) &&
 	    lacks(t, epoch, true, is_ineligible) == REPLICATE_LACKS_NONE;

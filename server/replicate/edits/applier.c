@@ -44,6 +44,7 @@ apply(struct replica_session *session, struct released *m)
 	enum apply_result result;
 
 	replica_session_check_epoch(session, &origin);
+	partial_note_name(session->worker->replicate, m->record.key);
 	a->applying = m->group;
 	outer = change_group_enter(m->group != 0 ? &a->group : NULL);
 	memory_ceiling_applies = true;

@@ -203,6 +203,7 @@ insert(struct jobs *jobs, const struct store_key *key, enum job_state state, str
 void
 job_add(struct jobs *jobs, const struct store_key *key, struct job_terms terms)
 {
+	partial_note(&jobs->peer->replicate->partial, key);
 	if (terms.held.seqno != 0 && jobs_begin_hold(jobs, terms.point) == NULL)
 		terms.held.seqno = 0;
 	for (struct job *job = NULL; (job = next_of(jobs, key, job)) != NULL;)
@@ -227,6 +228,17 @@ job_request(struct replica_session *session, const struct store_key *key, struct
 	job_add(&session->peer->followers[i].jobs, key, terms);
 	lock_release(&w->replicate->logs[i].lock);
 	w->logged[i].is_news = true;
+}
+
+void
+jobs_visit(const struct jobs *jobs, void (*visit)(void *context, const struct store_key *key),
+    void *context)
+{
+	const struct job *job;
+
+	for (size_t i = 0; jobs->count > 0 && i < jobs->bucket_count; i++)
+		LIST_FOREACH(job, &jobs->buckets[i], bucket)
+			visit(context, &job->key);
 }
 
 void

@@ -103,6 +103,9 @@ void job_add(struct jobs *jobs, const struct store_key *key, struct job_terms te
 void job_request(
     struct replica_session *session, const struct store_key *key, struct job_terms terms);
 
+void jobs_visit(const struct jobs *jobs, void (*visit)(void *context, const struct store_key *key),
+    void *context);
+
 void job_move(struct jobs *jobs, struct job *job, enum job_state state);
 void job_make_bulk(struct jobs *jobs, struct job *job);
 void job_free(struct jobs *jobs, struct job *job);

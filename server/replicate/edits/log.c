@@ -424,9 +424,11 @@ has_reached_goals(const struct replica_session *session)
 void
 edit_logs_settle(struct replica_session *session)
 {
-	const struct replicate_worker *w = session->worker;
+	struct replicate_worker *w = session->worker;
 
 	while (session->settled < w->backlog.head && has_reached_goals(session)) {
+		/* A sender with a later placement may have skipped these entries. */
+		partial_seed(w);
 		session->settled = session->settling;
 		session->settling = w->backlog.head;
 		for (unsigned i = 0; i < w->replicate->options.workers; i++)

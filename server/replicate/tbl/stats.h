@@ -17,6 +17,7 @@ REPLICATE_STAT(refused,         COUNTER, "records",      "records from the peer 
 REPLICATE_STAT(resumes,         COUNTER, "streams",      "streams to the peer that resumed from the backlog after a disconnect")
 REPLICATE_STAT(overruns,        COUNTER, "streams",      "streams to the peer that could not resume because the backlog overflowed")
 REPLICATE_STAT(comparisons,     COUNTER, "comparisons",  "resyncs with the peer")
+REPLICATE_STAT(partial_resyncs, COUNTER, "resyncs",      "finished resyncs with the peer that compared only the changed keys")
 REPLICATE_STAT(parts_compared,  COUNTER, "parts",        "key ranges compared by digest during resyncs")
 REPLICATE_STAT(parts_differing, COUNTER, "parts",        "key ranges compared key by key because their digests differed")
 REPLICATE_STAT(compared_sent,   COUNTER, "records",      "records sent to the peer because a resync found them missing")
