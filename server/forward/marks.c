@@ -13,6 +13,7 @@
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
 #include "server/journal/announce.h"
+#include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
 
 #define NEWS_MAX   ((size_t)32 << 10) /* bytes of one frame */
@@ -347,8 +348,12 @@ marks_tick(struct worker *w)
 		const struct topology_node *node = topology_node(cw->topology, i);
 		const uint64_t receipt = i == cw->self ? known : keep_informed(w, i, marks.serial);
 
-		if (receipt < known && !node->witness && (node->eligible || !is_crowded))
+		if (receipt >= known || node->witness)
+			continue;
+		if (node->eligible || !is_crowded)
 			known = receipt;
+		else
+			replicate_leave_behind(cw->cluster->replicate, node->id);
 	}
 	release_ripe(w, known);
 }

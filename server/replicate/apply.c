@@ -72,8 +72,14 @@ apply_is_newer(void *context, const struct store_entry *entry)
 
 	ctx->found = entry->found;
 	ctx->deleted = tombstone_find(r->deleted, ctx->key.hash);
-	if (ctx->deleted >= record->seqno || (!entry->found && !may_fill(ctx)))
+	if (ctx->deleted >= record->seqno)
 		return false;
+	if (!entry->found && !may_fill(ctx)) {
+		/* The peer keeps an item that this node has asked for, and the round ends. */
+		if (ctx->anti_entropy && ctx->self_is_primary)
+			partial_lapse(ctx->session->peer);
+		return false;
+	}
 	if (entry->found && store_view_seqno(&entry->view) == record->seqno) {
 		if (!ctx->sender_is_primary ||
 		    tombstone_find(r->stamps, ctx->key.hash) > record->stamp)

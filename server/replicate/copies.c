@@ -146,6 +146,7 @@ replicate_delete_missing(struct replicate_worker *w, const struct store_key *key
 	if (entry.found) {
 		result = STORE_EXISTS;
 	} else {
+		partial_note(&r->partial, key);
 		restate_observe(r,
 		    &(struct store_mutation){.event = STORE_EVENT_DELETE,
 			.key = key,

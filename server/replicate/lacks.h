@@ -103,7 +103,7 @@ enum lacks_round_kind {
 struct lacks_round {
 	bool initiator, background;
 	bool is_partial;
-	bool is_mixed; /* the peer has had a topology in which the two shared something else */
+	bool is_mixed; /* the peer, or another worker, has had an earlier topology */
 	uint64_t epoch;
 	uint64_t doubts, gaps, lapses;
 };

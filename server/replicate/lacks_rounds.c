@@ -70,6 +70,7 @@ lacks_round_begin(struct replica_session *session, struct lacks_round *round)
 
 	round->epoch = session->worker->placement.epoch;
 	round->lapses = partial_lapses(peer);
+	round->is_mixed = !partial_is_ready(session->worker, false);
 	if (round->background) {
 		session->worker->checks |= round->initiator;
 		return;

@@ -14,6 +14,7 @@
 #include "base/atomics.h"
 #include "server/replicate/edits/backoff.h"
 #include "server/replicate/edits/capture.h"
+#include "server/replicate/placement.h"
 #include "server/replicate/state.h"
 #include "slab/structure.h"
 
@@ -104,13 +105,32 @@ mutation_propagate(
 	(void)backlog_append(&w->backlog, what, key, seqno, 0);
 }
 
+bool
+mutation_is_copy(struct replicate_worker *w, struct slice key, bool is_marked)
+{
+	uint16_t holders[HOLDERS_MAX];
+	unsigned n;
+
+	if (likely(load_relaxed(&w->replicate->marked_epoch) == w->placement.epoch))
+		return is_marked;
+	n = placement_holders(w, placement_point(w, key), holders);
+	for (unsigned i = 0; i < n; i++)
+		if (holders[i] == w->placement.self)
+			return i > 0;
+	return is_marked;
+}
+
 static void
 observe_eviction(struct replicate *r, const struct store_mutation *m)
 {
+	struct replicate_worker *w = replicate_current;
 	const uint64_t seqno = store_view_seqno(m->view);
+	bool is_copy = m->view->marks & STORE_COPY;
 
+	if (w != NULL && w->replicate == r)
+		is_copy = mutation_is_copy(w, slice_of(m->key->data, m->key->len), is_copy);
 	raise_relaxed(&r->vanished, seqno | EVICTED_GRAIN);
-	if (!(m->view->marks & STORE_COPY)) {
+	if (!is_copy) {
 		mutation_append(r,
 		    m->view->type == STORE_STRING ? BACKLOG_EVICT : BACKLOG_EVICT_STRUCTURE, m->key,
 		    seqno);
@@ -119,7 +139,7 @@ observe_eviction(struct replicate *r, const struct store_mutation *m)
 	/* A replica does not report an eviction back to the primary that ordered it, nor one that a
 	 * fault of its flash disk has caused. */
 	if (m->origin == STORE_FROM_PEER) {
-		if (replicate_current == NULL || !replicate_current->follows_eviction)
+		if (w == NULL || !w->follows_eviction)
 			partial_lapse_all(r);
 		return;
 	}

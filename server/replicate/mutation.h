@@ -34,4 +34,8 @@ void mutation_track(struct replicate_worker *w);
 void mutation_propagate(
     struct replicate_worker *w, enum backlog_what what, struct slice key, uint64_t seqno);
 
+/* Whether W's node holds KEY as a replica. IS_MARKED tells whether the item has STORE_COPY, which may
+ * be outdated until the walk after a topology change is over. W's thread. */
+bool mutation_is_copy(struct replicate_worker *w, struct slice key, bool is_marked);
+
 #endif

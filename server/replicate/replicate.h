@@ -307,6 +307,9 @@ void replicate_compare(struct replicate *r, uint64_t node_id);
 void replicate_compare_changes(struct replicate *r, uint64_t node_id);
 void replicate_doubt_changes(struct replicate *r, uint64_t node_id);
 
+/* The node NODE_ID may miss a flush for good, so its next resync must be a full one. */
+void replicate_leave_behind(struct replicate *r, uint64_t node_id);
+
 /* How far this node's items can be trusted in the ranges whose primary is NODE_ID. replicate_doubt
  * lowers that to TRUST until a resync with the node is complete; replicate_vouch restores it. */
 enum source_trust replicate_trust(struct replicate *r, uint64_t node_id);

@@ -323,6 +323,7 @@ passes_stub(struct frame_writer *f, uint64_t after)
 	if (f->stream->awaits_flash)
 		return false;
 	flash_count_unsent();
+	partial_lapse(f->session->peer);
 	if (!f->anti_entropy)
 		stream_mark_refused(f->session, after, UINT64_MAX, false);
 	return true;

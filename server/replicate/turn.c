@@ -12,6 +12,7 @@
 #include "server/replicate/heat.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/mark.h"
+#include "server/replicate/mutation.h"
 #include "server/replicate/pace.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/refill.h"
@@ -52,9 +53,13 @@ take_background(struct replicate_worker *w)
 	}
 	while ((e = backlog_next(&r->background, &r->background_taken)) != NULL) {
 		const struct slice key = slice_of(e->key, e->nkey);
+		const bool was_copy = e->what == BACKLOG_EVICT_COPY;
+		enum backlog_what what = (enum backlog_what)e->what;
 
+		if (what >= BACKLOG_EVICT && mutation_is_copy(w, key, was_copy) != was_copy)
+			what = was_copy ? BACKLOG_EVICT : BACKLOG_EVICT_COPY;
 		partial_note_name(r, key);
-		(void)backlog_append(&w->backlog, (enum backlog_what)e->what, key, e->seqno, 0);
+		(void)backlog_append(&w->backlog, what, key, e->seqno, 0);
 	}
 	store_relaxed(&r->background_pending, false);
 	lock_release(&r->lock);

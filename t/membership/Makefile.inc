@@ -61,7 +61,8 @@ WHOLE_WRAPPED = \
 	join_on_other_list keeper_start keeper_stop log_write madvise membership_thread_start \
 	msync mutation_observe nanosleep port_open posix_fallocate recvmsg secret_of sendmsg \
 	session_free session_new session_stop socket time tombstones_new worker_hand_over_link \
-	worker_wake node_list_parse refill_holds_round mutation_propagate
+	worker_wake node_list_parse refill_holds_round mutation_propagate \
+	round_walk_begin mark_slice
 t_membership_test_whole_LDADD = $(LIBS_SERVER) $(TEST_LIBS)
 t_membership_test_whole_SOURCES = \
 	t/membership/actions.c \
@@ -84,6 +85,7 @@ WHOLE_FILES = \
 	t/journal/sim_disk.c t/journal/sim_disk.h \
 	t/membership/whole_journal.c \
 	t/membership/whole_keepers.c \
+	t/membership/whole_partial.c \
 	t/membership/whole_process.c \
 	t/membership/whole_routes.c \
 	t/membership/whole_sessions.c \

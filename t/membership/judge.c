@@ -169,13 +169,15 @@ note_topology(struct judge *j, unsigned node, const struct topology *t)
 	judge_pipelines_start(j);
 }
 
-/* Once every node that answers goes by a topology without the failed nodes, the failover is over. */
+/* Once every node that answers goes by a topology without the failed nodes, and has no link that
+ * they relayed, the failover is over. */
 static void
 note_drained(struct judge *j)
 {
-	unsigned drained = 0, owning = 0;
+	unsigned drained = 0, owning = 0, dead_tunnels = 0;
 
 	for (unsigned i = 0; i < j->all->options.count; i++) {
+		dead_tunnels |= j->nodes[i].answers ? j->nodes[i].dead_tunnels : 0;
 		for (unsigned k = 0; k < j->all->options.count && j->nodes[i].answers; k++) {
 			const struct topology *t = j->all->nodes[i].cluster->topology;
 			unsigned index;
@@ -188,7 +190,7 @@ note_drained(struct judge *j)
 		}
 	}
 	j->undrained &= ~(drained & ~owning);
-	if (j->undrained == 0)
+	if (j->undrained == 0 && dead_tunnels == 0)
 		write_history_decided(&j->history);
 }
 

@@ -61,7 +61,8 @@ enum variant {
 	SINGLE,
 	SLOTS,
 	LARGE_LIST,
-	CEILING
+	CEILING,
+	PARTIAL
 };
 
 static const struct {
@@ -87,6 +88,7 @@ static const struct {
     [SLOTS] = {"slots", 0},
     [LARGE_LIST] = {"large-list", 0},
     [CEILING] = {"ceiling", 50}, /* of the durable rounds with small memory */
+    [PARTIAL] = {"partial", 0},
 };
 
 /* What the command line asks for. The sets have a bit for each row of their table. */
@@ -99,7 +101,7 @@ struct plan {
 /* Shared with the processes that run the rounds. */
 struct totals {
 	uint64_t seed; /* of the round that runs */
-	uint64_t rounds, violations, answers, errors, simulated;
+	uint64_t rounds, violations, answers, errors, simulated, partial_rounds, short_scans;
 	uint64_t faults[FAMILIES_MAX], excepted[HISTORY_NO_EXCEPTION];
 };
 
@@ -256,6 +258,9 @@ run_round(const struct plan *p, uint64_t seed)
 	make_durable(&o, p, &random);
 	if ((p->always >> LARGE_LIST & 1) && p->scenario == NULL)
 		make_large_list(&o, &random);
+	o.partial |= p->always >> PARTIAL & 1;
+	if ((p->always >> PARTIAL & 1) && o.backlog == 0 && random_below(&random, 4) > 0)
+		o.backlog = (size_t)256 << 10;
 	o.memory_file &= !o.journal;
 	o.slow_resync |= p->always >> SLOW_RESYNC & 1;
 	r.counts = totals->faults;
@@ -281,6 +286,8 @@ run_round(const struct plan *p, uint64_t seed)
 	totals->answers += r.judge.answers;
 	totals->errors += r.judge.errors;
 	totals->simulated += r.all.now;
+	totals->partial_rounds += r.all.partial_rounds;
+	totals->short_scans += r.all.short_scans;
 	for (unsigned i = 0; i < HISTORY_NO_EXCEPTION; i++)
 		totals->excepted[i] += r.judge.history.excepted[i];
 	judge_end(&r.judge);
@@ -341,9 +348,10 @@ print_totals(void)
 	};
 
 	printf("seeds=%" PRIu64 " violations=%" PRIu64 " answers=%" PRIu64 " errors=%" PRIu64
-	       " simulated-seconds=%" PRIu64 " faults:",
+	       " simulated-seconds=%" PRIu64 " partial-resyncs=%" PRIu64 " short-scans=%" PRIu64
+	       " faults:",
 	    totals->rounds, totals->violations, totals->answers, totals->errors,
-	    totals->simulated / SECOND);
+	    totals->simulated / SECOND, totals->partial_rounds, totals->short_scans);
 	for (const struct family *f = families; f->name != NULL; f++)
 		printf(" %s=%" PRIu64, f->name, totals->faults[f - families]);
 	printf(" stale-by-exception:");

@@ -61,6 +61,7 @@ struct whole_options {
 	bool hot_keys;         /* --hot-keys --hot-keys-rate=1 */
 	bool single;           /* --placement=single */
 	bool slots;            /* --ring=slots, unless SINGLE */
+	bool partial;          /* the links have the latest version, so resyncs can be partial */
 	const char *directory; /* holds the memory files */
 };
 
@@ -167,6 +168,7 @@ struct whole_node {
 	LIST_HEAD(, whole_client) clients;
 	enum whole_part part, pause_at;
 	uint64_t worker_due, pause_for;
+	uint64_t checked_marks; /* an epoch; see whole_partial.c */
 };
 
 struct whole {
@@ -179,6 +181,7 @@ struct whole {
 	bool skips_pauses;          /* a worker or journal runs: nanosleep takes no time */
 	bool replied;               /* a client has got bytes or lost its connection; reset it */
 	uint64_t link_keys;
+	uint64_t partial_rounds, short_scans; /* that whole_partial.c has checked */
 
 	/* All keys that clients have used, if the test knows them; KEY_COUNT is 0 otherwise. */
 	char (*keys)[16];

@@ -123,7 +123,7 @@ share_add(struct changed_keys *set, struct changed_share *share, uint32_t index,
 void
 changed_keys_add(struct changed_keys *set, const struct store_key *key)
 {
-	const uint32_t step = (uint32_t)(key->hash >> 32) % set->steps;
+	const uint32_t step = changed_keys_step(set, key->hash);
 	struct changed_share *share = &set->shares[step % CHANGED_SHARES];
 
 	ASSERT(key->len > 0 && key->len <= STORE_KEY_MAX);

@@ -44,6 +44,12 @@ void changed_keys_close(struct changed_keys *set);
 /* If there is no room for KEY, the set becomes incomplete. */
 void changed_keys_add(struct changed_keys *set, const struct store_key *key);
 
+static inline uint32_t
+changed_keys_step(const struct changed_keys *set, uint64_t hash)
+{
+	return (uint32_t)(hash >> 32) % set->steps;
+}
+
 /* Appends the keys of STEP to TO, for changed_keys_take. */
 void changed_keys_read(struct changed_keys *set, uint32_t step, struct buffer *to);
 

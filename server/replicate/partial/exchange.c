@@ -57,7 +57,7 @@ send_most_keys(struct anti_entropy *ae, uint64_t until)
 	const struct replicate_transport *transport = ae->session->worker->replicate->transport;
 
 	if (!round_walk_has_begun(&ae->walk)) {
-		if (!partial_is_ready(ae->session->worker))
+		if (!partial_is_ready(ae->session->worker, true))
 			return false;
 		round_begin_pass(ae, PASS_CHANGED_KEYS);
 	}
@@ -89,7 +89,7 @@ partial_exchange_can_send(const struct anti_entropy *ae)
 		return false;
 	if (ae->needs_full || round_walk_has_begun(&ae->walk))
 		return round_walk_has_news(&ae->walk);
-	return partial_is_ready(ae->session->worker);
+	return partial_is_ready(ae->session->worker, true);
 }
 
 /* A flush that only one node has had removes items without a record of their keys. */

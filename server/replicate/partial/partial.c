@@ -50,6 +50,15 @@ partial_lapse_all(struct replicate *r)
 	(void)add_relaxed(&r->partial.lapses, 1);
 }
 
+void
+replicate_leave_behind(struct replicate *r, uint64_t node_id)
+{
+	struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	if (peer != NULL)
+		partial_lapse(peer);
+}
+
 uint64_t
 partial_lapses(const struct replicate_peer *peer)
 {
@@ -72,6 +81,7 @@ partial_note_full_round(struct replica_session *session, const struct lacks_roun
 	raise_relaxed(&p->covered, round->initiator ? round->lapses : load_relaxed(&p->answered));
 	if (!round->initiator)
 		raise_relaxed(&p->answered, round->lapses);
+	raise_relaxed(&p->recording, load_relaxed(&session->worker->replicate->partial.recording));
 	raise_relaxed(&p->epoch, round->epoch);
 	store_relaxed(&p->incarnation, session->peer_incarnation);
 }
@@ -311,17 +321,24 @@ struct passing {
 };
 
 /* A third node's writes in flight are no seeds here. So the recording does not cover its keys if one
- * of the two nodes takes them over, nor any keys that the two begin to share. */
+ * of the two nodes takes them over, nor any keys that the two begin to share. It does cover keys that
+ * return to one of them, unless there was a lapse: a full round between two replicas repairs less. */
 static bool
-is_lapse(const struct passing *p, unsigned node)
+is_lapse(const struct passing *p, const struct replicate_peer *peer)
 {
-	if (!p->step.shared[node])
+	unsigned before, after;
+
+	if (!topology_find_id(p->from, peer->id, &before) ||
+	    !topology_find_id(p->to, peer->id, &after))
+		return true;
+	if (!p->step.shared[after])
 		return false;
-	if (!p->has_base || p->step.keys[node] || p->after.from_third[node])
+	if (!p->has_base || p->step.keys[after] || p->before.from_third[before] ||
+	    p->after.from_third[after])
 		return true;
-	if (!topology_find_id(p->from, topology_node(p->to, node)->id, &node))
-		return true;
-	return p->before.from_third[node];
+	return p->step.from_third[after] &&
+	    (needs_full_round(peer) ||
+		load_relaxed(&peer->partial.recording) == peer->replicate->partial.recording);
 }
 
 /* Returns false if memory is out. */
@@ -370,7 +387,6 @@ partial_pass(
 	    topology_epoch(from) + 1 == epoch && topology_regrouped(from, to) == 0 &&
 	    !topology_is_durable(from) && !topology_is_durable(to);
 	struct replicate_peer *peer;
-	unsigned node;
 
 	if (follows)
 		changes_between(from, to, self, &p.step);
@@ -385,7 +401,7 @@ partial_pass(
 		compare_with_base(&p, r->partial.base, self);
 	lock_take(&r->lock);
 	LIST_FOREACH(peer, &r->peers, entry)
-		if (!topology_find_id(to, peer->id, &node) || is_lapse(&p, node))
+		if (is_lapse(&p, peer))
 			raise_relaxed(&peer->partial.since, epoch);
 	if (!p.has_base || p.step.held)
 		mark_forget_base(r);
@@ -409,7 +425,7 @@ partial_take_placement(struct replicate_worker *w, uint64_t epoch)
 
 /* ---------------------------------------------------------------- rounds */
 
-/* A flush mark stays until all peers have it. */
+/* The peer may lack a flush mark that this node still keeps. */
 static bool
 is_allowed(const struct replica_session *session)
 {
@@ -455,12 +471,12 @@ partial_is_possible(const struct replica_session *session)
 }
 
 bool
-partial_is_ready(const struct replicate_worker *w)
+partial_is_ready(const struct replicate_worker *w, bool has_seeds)
 {
 	bool is_ready;
 
 	lock_take(&w->replicate->lock);
-	is_ready = all_have_placement(w, true);
+	is_ready = all_have_placement(w, has_seeds);
 	lock_release(&w->replicate->lock);
 	return is_ready;
 }

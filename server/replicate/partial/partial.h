@@ -52,9 +52,9 @@ struct partial_peer {
 	uint64_t lapses;
 	uint64_t
 	    covered; /* the lapses before a complete full round, those with all peers included */
-	uint64_t answered;           /* the lapses before the last such round that the peer began */
-	uint64_t since;              /* the last epoch that was a lapse */
-	uint64_t epoch, incarnation; /* of the last complete full round */
+	uint64_t answered; /* the lapses before the last such round that the peer began */
+	uint64_t since;    /* the last epoch that was a lapse */
+	uint64_t epoch, incarnation, recording; /* of the last complete full round */
 };
 
 void partial_init(struct replicate *r);
@@ -126,7 +126,7 @@ void partial_release(struct replica_session *session);
 /* Whether it still can. */
 bool partial_is_possible(const struct replica_session *session);
 
-/* Whether all workers have seeded the recording, and have the placement of W. */
-bool partial_is_ready(const struct replicate_worker *w);
+/* Whether all workers have the placement of W, and with HAS_SEEDS have seeded the recording. */
+bool partial_is_ready(const struct replicate_worker *w, bool has_seeds);
 
 #endif
