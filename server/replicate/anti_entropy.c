@@ -168,6 +168,12 @@ anti_entropy_runs(const struct replica_session *session, bool background)
 	    session->anti_entropy->round.background == background;
 }
 
+bool
+anti_entropy_closes_gap(const struct replica_session *session)
+{
+	return session->anti_entropy != NULL && session->anti_entropy->syncs;
+}
+
 void
 anti_entropy_repaired(struct replica_session *session, uint64_t seqno)
 {
@@ -263,7 +269,8 @@ send_differ(struct anti_entropy *ae)
 		list_begin(ae, differing);
 }
 
-/* The two nodes of a partial round have each other's keys, or one of them needs a full round. */
+/* The two nodes of a partial round have each other's keys. If one needs a full round, the next slice
+ * ends this one. */
 static void
 list_begin_partial(struct anti_entropy *ae)
 {

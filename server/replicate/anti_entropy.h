@@ -28,6 +28,9 @@ void anti_entropy_begin(struct replica_session *session, bool background);
 /* Whether SESSION has a round of that kind. */
 bool anti_entropy_runs(const struct replica_session *session, bool background);
 
+/* Whether SESSION has a round without which the peer does not count this node as its replica. */
+bool anti_entropy_closes_gap(const struct replica_session *session);
+
 /* A record of the round on SESSION has replaced or added an item with the version SEQNO. */
 void anti_entropy_repaired(struct replica_session *session, uint64_t seqno);
 

@@ -24,13 +24,17 @@ is_overdue(const struct replica_session *session)
 		OVERDUE_STEP_US * store_scan_steps(w->replicate->store);
 }
 
-/* Whether the peer's items were left to others that have not listed theirs yet. */
+/* Whether the peer's items were left to others that have not listed theirs yet. Full nodes defer a
+ * re-replication until a failback, and that needs all eligible holders to be fit. */
 static bool
 waits_for_others(const struct replica_session *session)
 {
 	const struct replica_session *other;
 
 	if (!load_relaxed(&session->peer->left_to_others) || compare_will_list(session))
+		return false;
+	if (session->worker->placement.replaced > 0 && session->worker->eligible &&
+	    (lacks_has_gap(session->peer) || lacks_trust(session->peer) != SOURCE_CURRENT))
 		return false;
 	LIST_FOREACH(other, &session->worker->sessions, entry)
 		if (other->outgoing && other != session && compare_will_list(other))

@@ -3,6 +3,7 @@
 
 #include "base/atomics.h"
 #include "cluster/agreement/complete.h"
+#include "server/replicate/anti_entropy.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
@@ -126,5 +127,6 @@ bool
 refill_holds_round(const struct replica_session *session)
 {
 	return load_relaxed(&session->peer->replays) > 0 || refill_is_deferred(session) ||
-	    (load_relaxed(&session->worker->replicate->defers_copies) && may_defer(session->peer));
+	    (load_relaxed(&session->worker->replicate->defers_copies) && may_defer(session->peer) &&
+		!anti_entropy_closes_gap(session));
 }
