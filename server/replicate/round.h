@@ -26,8 +26,8 @@ enum {
 	ROUND_INCOMPLETE = 4, /* a flag of COMPARED: the sender has left something out */
 	ROUND_SYNCS = 8,      /* a flag of DIGESTS: see may_end */
 	ROUND_MENDS = 16,     /* a flag of DIGESTS and DIFFER: see shortfall_note_torn */
-	ROUND_PARTIAL = 32, /* these two are flags of DIGESTS and DIFFER: see partial/exchange.h */
-	ROUND_MORE = 64,
+	ROUND_PARTIAL = 32,   /* a flag of DIGESTS and DIFFER: see partial/exchange.h */
+	ROUND_MORE = 4,       /* a flag of those frames with ROUND_PARTIAL */
 };
 
 /* What a COMPARED frame says in its one byte: the sender has listed all,

@@ -218,17 +218,17 @@ visit_claim(struct replicate_worker *w, struct walk_claim *claim)
 
 /* Nothing is visited before the worker knows that no item is stale. */
 bool
-round_walk_run(struct replicate_worker *w, bool background, uint64_t until)
+round_walk_run(struct replicate_worker *w, enum walk_kind kind, uint64_t until)
 {
 	struct replicate *r = w->replicate;
 
 	if (w->placement.stale != NULL || load_acquire(&r->suspended) || replicate_discards(r))
 		return false;
-	while (shared_walk_claim(w, &w->claim, background)) {
+	while (shared_walk_claim(w, &w->claim, kind)) {
 		const uint64_t work = visit_claim(w, &w->claim);
 
 		shared_walk_release(&r->walk, &w->claim);
-		if (!background)
+		if (kind != WALK_BACKGROUND)
 			(void)add_relaxed(&r->progress, work);
 		if (r->transport->clock() >= until)
 			return true;
@@ -258,7 +258,7 @@ round_walk_begin(struct round_walk *walk, const struct lacks_round *round, enum 
     uint64_t seed, const struct digest_set *parts)
 {
 	const struct replica_session *session = walk->session;
-	const enum span_source source = kind <= PASS_ITEMS ? SPAN_STORE : SPAN_CHANGED;
+	enum walk_kind over = round->background ? WALK_BACKGROUND : WALK_STORE;
 	struct round_pass *pass;
 
 	ASSERT(!round_walk_has_begun(walk));
@@ -276,7 +276,9 @@ round_walk_begin(struct round_walk *walk, const struct lacks_round *round, enum 
 	pass->kind = walk->kind = kind;
 	if (kind == PASS_ITEMS)
 		pass->parts = *parts;
-	if (!shared_walk_join(session, &pass->base, source, round->background)) {
+	if (kind == PASS_CHANGED_KEYS || kind == PASS_CHANGED_ITEMS)
+		over = WALK_CHANGED;
+	if (!shared_walk_join(session, &pass->base, over)) {
 		free(pass);
 		return false;
 	}

@@ -12,12 +12,12 @@
 #include <stdint.h>
 
 #include "cluster/digest.h"
+#include "server/replicate/shared_walk.h"
 
 struct lacks_round;
 struct replica_session;
 struct replicate_worker;
 struct round_pass;
-struct walk_block;
 
 enum pass_kind {
 	PASS_DIGESTS,
@@ -81,8 +81,8 @@ void round_walk_end_turn(struct round_walk *walk);
 
 /* ---------------------------------------------------------------- any worker */
 
-/* Visits spans for the passes of all sessions of this node, until the time UNTIL on the transport's
+/* Visits spans for the passes of KIND of all sessions of this node, until the time UNTIL on the transport's
  * clock. True if it has stopped only because of that time. */
-bool round_walk_run(struct replicate_worker *w, bool background, uint64_t until);
+bool round_walk_run(struct replicate_worker *w, enum walk_kind kind, uint64_t until);
 
 #endif

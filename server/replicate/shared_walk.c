@@ -26,13 +26,12 @@
 
 struct walk_slot {
 	struct walk_pass *pass; /* NULL = the slot is free */
-	enum span_source source;
+	enum walk_kind kind;
 	struct store_scan at;
 	uint32_t left;    /* steps that are not claimed yet */
 	unsigned claims;  /* that are not released yet */
 	uint32_t credit;  /* microseconds */
 	uint64_t held_at; /* when it last held up another pass; 0 = not since it was last ready */
-	bool background;
 	bool has_left;
 
 	struct walk_block *blocks;
@@ -69,12 +68,18 @@ walk_blocks_pop(struct walk_block **blocks)
 	buffer_fini(&memory);
 }
 
+static enum span_source
+source_of(enum walk_kind kind)
+{
+	return kind == WALK_CHANGED ? SPAN_CHANGED : SPAN_STORE;
+}
+
 /* Whether S needs the same span as OTHER next. A free slot has no steps left. */
 static bool
 is_beside(const struct walk_slot *s, const struct walk_slot *other)
 {
-	return s->left > 0 && s->background == other->background && s->source == other->source &&
-	    s->at.next == other->at.next && s->at.steps == other->at.steps;
+	return s->left > 0 && s->kind == other->kind && s->at.next == other->at.next &&
+	    s->at.steps == other->at.steps;
 }
 
 /* ---------------------------------------------------------------- the session's worker */
@@ -129,18 +134,16 @@ note_placement(struct walk_slot *s, const struct replica_session *session)
 }
 
 bool
-shared_walk_join(const struct replica_session *session, struct walk_pass *pass,
-    enum span_source source, bool background)
+shared_walk_join(const struct replica_session *session, struct walk_pass *pass, enum walk_kind kind)
 {
 	struct replicate *r = session->worker->replicate;
 	struct shared_walk *walk = &r->walk;
-	const struct store_scan origin = span_origin(r, source);
+	const struct store_scan origin = span_origin(r, source_of(kind));
 	struct walk_slot joining = {.pass = pass,
-	    .source = source,
+	    .kind = kind,
 	    .at = origin,
 	    .left = origin.steps,
-	    .credit = CREDIT_FIRST_US,
-	    .background = background};
+	    .credit = CREDIT_FIRST_US};
 	struct walk_slot *s;
 
 	note_placement(&joining, session);
@@ -150,7 +153,7 @@ shared_walk_join(const struct replica_session *session, struct walk_pass *pass,
 		joining.at.next = busiest_step(walk, joining);
 		*s = joining;
 		*pass = (struct walk_pass){.slot = (unsigned)(s - walk->slots)};
-		store_relaxed(&walk->passes, walk->passes + !background);
+		store_relaxed(&walk->passes, walk->passes + (kind != WALK_BACKGROUND));
 	}
 	lock_release(&walk->lock);
 	return s != NULL;
@@ -212,7 +215,7 @@ shared_walk_leave(struct shared_walk *walk, struct walk_pass *pass)
 	lock_take(&walk->lock);
 	s = slot_of(walk, pass);
 	ASSERT(!s->has_left);
-	store_relaxed(&walk->passes, walk->passes - !s->background);
+	store_relaxed(&walk->passes, walk->passes - (s->kind != WALK_BACKGROUND));
 	s->has_left = true;
 	s->left = 0;
 	free_if_unused(s);
@@ -254,7 +257,7 @@ is_held_up(struct shared_walk *walk, const struct walk_slot *ready,
 /* Returns a pass that can advance, or NULL. Passes at different steps take turns. */
 static const struct walk_slot *
 find_leader(
-    struct shared_walk *walk, const struct replicate_worker *w, bool background, uint64_t now)
+    struct shared_walk *walk, const struct replicate_worker *w, enum walk_kind kind, uint64_t now)
 {
 	const struct walk_slot *held = NULL;
 
@@ -262,7 +265,7 @@ find_leader(
 		const unsigned index = (walk->turn + i) % walk->count;
 		const struct walk_slot *s = &walk->slots[index];
 
-		if (s->left == 0 || s->background != background || !is_ready(s, w))
+		if (s->left == 0 || s->kind != kind || !is_ready(s, w))
 			continue;
 		if ((held != NULL && is_beside(s, held)) || is_held_up(walk, s, w, now)) {
 			held = s;
@@ -279,7 +282,7 @@ static void
 claim_beside(struct shared_walk *walk, const struct replicate_worker *w,
     const struct walk_slot *leader, struct walk_claim *claim)
 {
-	claim->span = span_at(w->replicate, leader->source, leader->at);
+	claim->span = span_at(w->replicate, source_of(leader->kind), leader->at);
 	for (const struct walk_slot *s = walk->slots; s < walk->slots + walk->count; s++) {
 		if (!is_beside(s, leader) || !is_ready(s, w))
 			continue;
@@ -315,7 +318,7 @@ claim_reserve(struct walk_claim *claim, unsigned capacity)
 }
 
 bool
-shared_walk_claim(struct replicate_worker *w, struct walk_claim *claim, bool background)
+shared_walk_claim(struct replicate_worker *w, struct walk_claim *claim, enum walk_kind kind)
 {
 	struct shared_walk *walk = &w->replicate->walk;
 	const uint64_t now = w->replicate->transport->clock();
@@ -323,13 +326,13 @@ shared_walk_claim(struct replicate_worker *w, struct walk_claim *claim, bool bac
 
 	ASSERT(replicate_worker_is_own(w) && claim->count == 0);
 	lock_take(&walk->lock);
-	leader = find_leader(walk, w, background, now);
+	leader = find_leader(walk, w, kind, now);
 	if (leader != NULL && claim_reserve(claim, walk->count))
 		claim_beside(walk, w, leader, claim);
 	/* The loop of claim_beside compares with the leader's step, so no slot moves before now. */
 	for (unsigned i = 0; i < claim->count; i++)
 		advance(slot_of(walk, claim->shares[i].pass), claim->span.count);
-	if (claim->count > 0 && !background)
+	if (claim->count > 0 && kind != WALK_BACKGROUND)
 		store_relaxed(&walk->advanced_at, now);
 	lock_release(&walk->lock);
 	return claim->count > 0;
@@ -373,7 +376,7 @@ shared_walk_progress(struct shared_walk *walk, struct replicate_progress *p)
 
 	lock_take(&walk->lock);
 	for (unsigned i = 0; i < walk->count; i++)
-		if (!walk->slots[i].background && walk->slots[i].left > last.left)
+		if (walk->slots[i].kind != WALK_BACKGROUND && walk->slots[i].left > last.left)
 			last = walk->slots[i];
 	lock_release(&walk->lock);
 	p->steps_total += last.at.steps;

@@ -30,6 +30,13 @@ struct replicate_progress;
 struct replicate_worker;
 struct walk_slot;
 
+/* Passes share spans only with those of their kind. */
+enum walk_kind {
+	WALK_CHANGED,    /* over the changed keys, for partial rounds */
+	WALK_STORE,      /* for full rounds */
+	WALK_BACKGROUND, /* over the store, for background rounds */
+};
+
 struct shared_walk {
 	struct lock lock;
 	struct walk_slot *slots;
@@ -68,10 +75,9 @@ void shared_walk_fini(struct shared_walk *walk);
 
 /* ---------------------------------------------------------------- the session's worker */
 
-/* False if memory is out: PASS is still the caller's then. Background passes share spans only with
- * each other, and so do those with the same SOURCE. */
-bool shared_walk_join(const struct replica_session *session, struct walk_pass *pass,
-    enum span_source source, bool background);
+/* False if memory is out: PASS is still the caller's then. */
+bool shared_walk_join(
+    const struct replica_session *session, struct walk_pass *pass, enum walk_kind kind);
 
 /* The worker of SESSION has taken a new placement. */
 void shared_walk_follow(const struct replica_session *session, const struct walk_pass *pass);
@@ -89,7 +95,7 @@ void walk_blocks_pop(struct walk_block **blocks);
 /* ---------------------------------------------------------------- any worker */
 
 /* Fills in CLAIM, which is zeroed or was released. False if no pass can advance now. */
-bool shared_walk_claim(struct replicate_worker *w, struct walk_claim *claim, bool background);
+bool shared_walk_claim(struct replicate_worker *w, struct walk_claim *claim, enum walk_kind kind);
 
 /* The span of CLAIM has been visited. Queues the shares' blocks. */
 void shared_walk_release(struct shared_walk *walk, struct walk_claim *claim);

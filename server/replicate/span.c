@@ -112,8 +112,6 @@ collect_changed(struct batch *b, struct slice names)
 	}
 }
 
-/* A step has about a kilobyte of keys, so this allocation is no likelier to fail than those that
- * end the process. */
 static void
 visit_changed(struct batch *b, struct span span)
 {

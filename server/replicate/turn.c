@@ -245,14 +245,15 @@ has_walks(const struct replicate *r)
 }
 
 /* Does a slice of the node's walks over the store. They may wait for a peer or for another worker,
- * and nobody wakes this worker when they can go on. */
+ * and nobody wakes this worker when they can go on. A failback waits for the partial rounds only. */
 static void
 continue_walks(struct replicate_worker *w)
 {
 	const struct replicate *r = w->replicate;
 	const uint64_t now = r->transport->clock(), until = now + PACE_SLICE_US;
 
-	if (mark_go_on(w, until) || round_walk_run(w, false, until))
+	if (round_walk_run(w, WALK_CHANGED, until) || mark_go_on(w, until) ||
+	    round_walk_run(w, WALK_STORE, until))
 		w->walks = WALKS_NOW;
 	else if (!has_walks(r))
 		w->walks = WALKS_NOT;
@@ -434,7 +435,7 @@ tick_round(struct replica_session *session)
 		return;
 	until = session->worker->replicate->transport->clock() + BACKGROUND_SLICE_US;
 	anti_entropy_slice(session, until);
-	(void)round_walk_run(session->worker, true, until);
+	(void)round_walk_run(session->worker, WALK_BACKGROUND, until);
 }
 
 bool

@@ -29,6 +29,7 @@ static struct topology *full; /* with all nodes eligible */
 static unsigned subject;      /* the last node */
 static bool subject_runs = true;
 static uint64_t epoch = 1;
+static unsigned keys = KEYS;
 
 /* ---------------------------------------------------------------- visits */
 
@@ -127,8 +128,9 @@ publish(enum listing listing)
 		publish_at(i, listing);
 }
 
+/* Whether NODE has resynced with all nodes that run. */
 static bool
-has_settled(unsigned node)
+has_resynced(unsigned node)
 {
 	const struct cluster *cl = &timed.nodes[node].cluster;
 
@@ -139,28 +141,48 @@ has_settled(unsigned node)
 		if (i != node && (peer->compared != epoch || peer->rounds > 0))
 			return false;
 	}
-	return replicate_marked_epoch(cl->replicate) == epoch;
+	return true;
 }
 
-/* Runs until all nodes that run have resynced with each other. */
-static void
-settle(void)
+static bool
+all_have_settled(void)
 {
-	unsigned settled = 0;
+	for (unsigned i = 0; i < running(); i++)
+		if (!has_resynced(i) ||
+		    replicate_marked_epoch(timed.nodes[i].cluster.replicate) != epoch)
+			return false;
+	return true;
+}
 
-	for (unsigned ticks = 0; settled < running(); ticks++) {
-		if (ticks == TICKS_MAX)
+static bool
+subject_may_fail_back(void)
+{
+	return has_resynced(subject) &&
+	    replicate_cleaned_epoch(timed.nodes[subject].cluster.replicate) == epoch;
+}
+
+static void
+run_until(bool (*is_over)(void))
+{
+	unsigned ticks = 0;
+
+	do {
+		if (ticks++ == TICKS_MAX)
 			panic("the resyncs of epoch %" PRIu64 " do not end", epoch);
 		run_ticks(1);
-		settled = 0;
 		for (unsigned i = 0; i < running(); i++) {
 			struct store_stats stats;
 
 			store_stats(timed.nodes[i].server.store, &stats);
 			counts[i].items = MAX(counts[i].items, stats.items);
-			settled += has_settled(i);
 		}
-	}
+	} while (!is_over());
+}
+
+static void
+settle(void)
+{
+	run_until(all_have_settled);
 }
 
 /* ---------------------------------------------------------------- items */
@@ -168,7 +190,7 @@ settle(void)
 static unsigned
 key_count(void)
 {
-	return KEYS * timed.count;
+	return keys * timed.count;
 }
 
 static struct slice
@@ -281,7 +303,7 @@ catch_up(void)
 	for (unsigned i = 0; i < subject; i++)
 		replicate_compare_changes(
 		    timed.nodes[subject].cluster.replicate, timed.nodes[i].cluster.node_id);
-	settle();
+	run_until(subject_may_fail_back);
 	publish(ELIGIBLE);
 	settle();
 }
@@ -295,12 +317,41 @@ fail_over(void)
 }
 
 static void
+resume_subject(void)
+{
+	set_running(true);
+	replicate_expect_failback(timed.nodes[subject].cluster.replicate);
+	catch_up();
+}
+
+static void
 pause_subject(void)
 {
 	set_running(false);
 	fail_over();
-	set_running(true);
-	catch_up();
+	resume_subject();
+}
+
+/* The pause is over long before the other nodes have scanned their stores. */
+static void
+pause_briefly(void)
+{
+	set_running(false);
+	publish(DRAINED);
+	write_keys(100, 'b');
+	resume_subject();
+}
+
+/* The subject has missed more than the other nodes have recorded. */
+static void
+leave_subject_behind(void)
+{
+	set_running(false);
+	fail_over();
+	for (unsigned i = 0; i < subject; i++)
+		replicate_leave_behind(
+		    timed.nodes[i].cluster.replicate, timed.nodes[subject].cluster.node_id);
+	resume_subject();
 }
 
 static void
@@ -334,7 +385,9 @@ static const struct event_form {
 	const char *name;
 	void (*run)(void);
 } forms[] = {
+    {"short-pause", pause_briefly},
     {"pause", pause_subject},
+    {"overflow", leave_subject_behind},
     {"restart", restart_subject},
     {"join", join_subject},
     {"die", replace_subject},
@@ -353,7 +406,7 @@ visits_of(const struct node_counts *c)
 }
 
 /* Visits per item at the subject and at the worst other node, and how many times its share the
- * busiest worker of any node has done. */
+ * busiest worker has done on any node that has walked over all its items. */
 static void
 print_counts(uint64_t ns)
 {
@@ -364,7 +417,7 @@ print_counts(uint64_t ns)
 
 		if (i != subject)
 			other = MAX(other, (double)visits_of(c) / (double)c->items);
-		for (unsigned k = 0; k < timed.workers; k++)
+		for (unsigned k = 0; k < timed.workers && visits_of(c) >= c->items; k++)
 			worker = MAX(
 			    worker, (double)c->visits[k] * timed.workers / (double)visits_of(c));
 	}
@@ -383,10 +436,12 @@ main(int argc, char **argv)
 		if (strcmp(argv[1], forms[i].name) == 0)
 			form = &forms[i];
 	if (form == NULL) {
-		(void)fprintf(
-		    stderr, "usage: recovery pause|restart|join|die NODES WORKERS REPLICAS\n");
+		(void)fprintf(stderr,
+		    "usage: recovery short-pause|pause|overflow|restart|join|die NODES WORKERS REPLICAS\n");
 		return 2;
 	}
+	if (form->run == pause_briefly)
+		keys *= 10;
 	timed.replicas = (unsigned)strtoul(argv[4], NULL, 10);
 	timed.index_power = 10;
 	timed_init((unsigned)strtoul(argv[2], NULL, 10), (unsigned)strtoul(argv[3], NULL, 10),

@@ -32,6 +32,7 @@
 #define JOURNAL_ROUNDS   UNLESS_SANITIZED(SIZED(8u, 15u), SIZED(2u, 10u))
 #define QUEUE_ROUNDS     UNLESS_SANITIZED(SIZED(4u, 20u), SIZED(1u, 4u))
 #define DURABLE_ROUNDS   UNLESS_SANITIZED(SIZED(10u, 20u), SIZED(1u, 10u))
+#define PARTIAL_ROUNDS   UNLESS_SANITIZED(SIZED(30u, 100u), SIZED(4u, 10u))
 #define SLOTS_ROUNDS     UNLESS_SANITIZED(SIZED(6u, 20u), SIZED(1u, 4u))
 #define LIST_ROUNDS      UNLESS_SANITIZED(SIZED(3u, 12u), SIZED(0u, 2u))
 #define SCENARIO_ROUNDS  UNLESS_SANITIZED(SIZED(2u, 4u), SIZED(1u, 2u))
@@ -481,6 +482,17 @@ run_memory_rounds(void)
 	run_named("large-list single list-holder limits low-ceiling", 102, LIST_ROUNDS);
 }
 
+static void
+run_partial_rounds(void)
+{
+	run_named("partial pause partition drain", 1, PARTIAL_ROUNDS);
+	run_named("partial structures replicas-2", 1, PARTIAL_ROUNDS);
+	/* A gap waits for a resync that a full node defers until the failback. */
+	run_named(
+	    "partial replicas-2 small-memory pause partition dead-link overflow drain", 2348, 1);
+	ASSERT(totals->partial_rounds > 0 && totals->short_scans > 0);
+}
+
 /* The run of `make check`, with the same seeds each time. */
 static void
 run_default(void)
@@ -516,6 +528,7 @@ run_default(void)
 	run_rounds(
 	    &(struct plan){.always = 1u << SLOTS | 1u << STRUCTURES, .names = " slots structures"},
 	    1, SLOTS_ROUNDS);
+	run_partial_rounds();
 	run_rounds(&durable, 1, DURABLE_ROUNDS);
 	run_rounds(&second, 1 + DURABLE_ROUNDS, DURABLE_ROUNDS);
 	run_memory_rounds();

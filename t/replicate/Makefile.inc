@@ -32,6 +32,7 @@ SCRIPT_TESTS += \
 	t/replicate/full_restart.py \
 	t/replicate/incomplete.py \
 	t/replicate/journals.py \
+	t/replicate/short_absence.py \
 	t/replicate/stops.py \
 	t/replicate/kept_writes.py \
 	t/replicate/large_writes.py \
@@ -65,6 +66,8 @@ CRITERION_UNIT += t/replicate/test_brief t/replicate/test_wall_clock
 if HAVE_CMOCKA
 CRITERION_UNIT += t/replicate/test_shared_walk
 t_replicate_test_shared_walk_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
+CRITERION_UNIT += t/replicate/test_partial
+t_replicate_test_partial_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 CRITERION_UNIT += t/replicate/test_rounds
 t_replicate_test_rounds_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 CRITERION_UNIT += t/replicate/test_moves

@@ -42,8 +42,9 @@ join(bool background)
 {
 	struct walk_pass *pass = malloc(sizeof(*pass));
 
-	cr_assert(
-	    pass != NULL && shared_walk_join(worker(0)->outgoing[1], pass, SPAN_STORE, background));
+	cr_assert(pass != NULL &&
+	    shared_walk_join(
+		worker(0)->outgoing[1], pass, background ? WALK_BACKGROUND : WALK_STORE));
 	return pass;
 }
 
@@ -66,7 +67,7 @@ visit_span(unsigned id, const struct walk_pass *filled)
 	struct replicate_worker *w = worker(id);
 	unsigned count;
 
-	if (!shared_walk_claim(w, &w->claim, false))
+	if (!shared_walk_claim(w, &w->claim, WALK_STORE))
 		return 0;
 	count = w->claim.count;
 	for (unsigned i = 0; i < count; i++)
@@ -206,7 +207,8 @@ Test(shared_walk, every_pass_gets_every_step_once)
 		else if (w->claim.count > 0)
 			release_into_model(w);
 		else
-			(void)shared_walk_claim(w, &w->claim, random_below(&sim.chance, 4) == 0);
+			(void)shared_walk_claim(w, &w->claim,
+			    random_below(&sim.chance, 4) == 0 ? WALK_BACKGROUND : WALK_STORE);
 	}
 	cr_assert(complete > 50 && store_scan_steps(sim.nodes[0].store) > 1024);
 	for (struct model *m = models; m < models + PASSES; m++)

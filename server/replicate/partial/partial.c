@@ -215,7 +215,7 @@ all_have_placement(const struct replicate_worker *w, bool must_have_seeded)
 	return true;
 }
 
-/* A peer that is about to be in sync needs no lapse: its full round has only to finish. */
+/* A peer that needs a full round anyway gets no lapse, because that round may be under way. */
 static void
 end(struct replicate_worker *w)
 {
@@ -314,31 +314,30 @@ partial_seed(struct replicate_worker *w)
 
 /* What a topology change means for this node's recording. */
 struct passing {
-	const struct topology *from, *to;
-	struct changes step;          /* from FROM to TO */
-	struct changes before, after; /* from the base to FROM, and to TO */
+	const struct topology *to;
+	struct changes step;  /* from the last topology to TO */
+	struct changes whole; /* from the base to TO */
 	bool has_base;
 };
 
-/* A third node's writes in flight are no seeds here. So the recording does not cover its keys if one
- * of the two nodes takes them over, nor any keys that the two begin to share. It does cover keys that
- * return to one of them, unless there was a lapse: a full round between two replicas repairs less. */
+/* The recording does not cover keys that the two nodes begin to share, nor those that one of them
+ * takes over from a third node, whose writes in flight are no seeds. It does cover keys that only return
+ * to them, unless there was a lapse meanwhile: a full round between two replicas repairs less. */
 static bool
 is_lapse(const struct passing *p, const struct replicate_peer *peer)
 {
-	unsigned before, after;
+	unsigned node;
 
-	if (!topology_find_id(p->from, peer->id, &before) ||
-	    !topology_find_id(p->to, peer->id, &after))
+	if (!topology_find_id(p->to, peer->id, &node))
 		return true;
-	if (!p->step.shared[after])
+	if (!p->step.shared[node])
 		return false;
-	if (!p->has_base || p->step.keys[after] || p->before.from_third[before] ||
-	    p->after.from_third[after])
+	if (!p->has_base || p->step.keys[node])
 		return true;
-	return p->step.from_third[after] &&
-	    (needs_full_round(peer) ||
-		load_relaxed(&peer->partial.recording) == peer->replicate->partial.recording);
+	if (!p->step.from_third[node])
+		return false;
+	return p->whole.from_third[node] || needs_full_round(peer) ||
+	    load_relaxed(&peer->partial.recording) == peer->replicate->partial.recording;
 }
 
 /* Returns false if memory is out. */
@@ -366,22 +365,12 @@ changes_anything(const struct passing *p)
 	return any;
 }
 
-static void
-compare_with_base(struct passing *p, const struct topology *base, uint64_t self)
-{
-	changes_between(base, p->from, self, &p->before);
-	if (topology_digest(base) == topology_digest(p->from))
-		p->after = p->step;
-	else
-		changes_between(base, p->to, self, &p->after);
-}
-
 /* The recording cannot end between the two locked parts, because no worker has TO yet. */
 void
 partial_pass(
     struct replicate *r, const struct topology *from, const struct topology *to, uint64_t self)
 {
-	struct passing p = {.from = from, .to = to};
+	struct passing p = {.to = to};
 	const uint64_t epoch = topology_epoch(to);
 	const bool follows = topology_epoch(from) == load_relaxed(&r->partial.epoch) &&
 	    topology_epoch(from) + 1 == epoch && topology_regrouped(from, to) == 0 &&
@@ -397,15 +386,17 @@ partial_pass(
 		p.has_base = begin(r) && keep_base(r, from);
 	raise_relaxed(&r->partial.epoch, epoch);
 	lock_release(&r->lock);
-	if (p.has_base)
-		compare_with_base(&p, r->partial.base, self);
+	if (p.has_base && topology_digest(r->partial.base) == topology_digest(from))
+		p.whole = p.step;
+	else if (p.has_base)
+		changes_between(r->partial.base, to, self, &p.whole);
 	lock_take(&r->lock);
 	LIST_FOREACH(peer, &r->peers, entry)
 		if (is_lapse(&p, peer))
 			raise_relaxed(&peer->partial.since, epoch);
 	if (!p.has_base || p.step.held)
 		mark_forget_base(r);
-	else if (!p.after.own)
+	else if (!p.whole.own)
 		mark_return_to_base(r, epoch);
 	lock_release(&r->lock);
 }
