@@ -81,4 +81,5 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/worker.c \
 	server/replicate/written_pools.c server/replicate/written_pools.h \
 	server/replicate/tbl/stats.h
-EXTRA_DIST += server/replicate/README.md server/replicate/edits/README.md
+EXTRA_DIST += server/replicate/README.md server/replicate/edits/README.md \
+	server/replicate/partial/README.md

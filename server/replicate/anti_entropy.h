@@ -5,6 +5,8 @@
  * (lacks_begins_rounds). The other node may begin one of its own at the same time, on a link that it
  * has made.
  *
+ * A partial round compares only the keys that have changed (partial/partial.h).
+ *
  * A background round looks for differences that no event has announced. Both nodes work on it only
  * at ticks, and count what it repairs.
  *

@@ -445,8 +445,8 @@ SETTING(sync_replicas, U32, OWN, ACTS, 0, "sync-replicas", 0, 0, 8, "replicas", 
     "acknowledge a write only after this many replicas have it, and return an error if they do not in time. Use the same value on every node")
 SETTING(replication_backlog, SIZE, OWN, ACTS, 0, "replication-backlog", 64 << 20, 1 * MIB,
     65536 * MIB, "megabytes", "replication_backlog", NULL,
-    "memory for writes that a briefly disconnected replica has missed; an overflow triggers a resync. "
-    "Structures and keys with hash tags can use as much again. "
+    "memory for writes that a briefly disconnected replica has missed; an overflow triggers a full resync. "
+    "Structures and keys with hash tags can use as much again, and so can the changed keys around a failover. "
     "Below -m 512, the default is an eighth of -m, and at least 4. Above -m 16g, it is 1/256 of -m")
 SETTING(refill_rate, SIZE, OWN, ACTS, 0, "refill-rate", 0, 0, 65536 * MIB, "megabytes",
     "refill_rate", NULL,
