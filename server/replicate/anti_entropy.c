@@ -188,7 +188,9 @@ anti_entropy_abort(struct replica_session *session)
 
 	if (ae == NULL)
 		return;
-	if (!ae->round.background && (ae->round.initiator || ae->ends_sent[END_SENT]))
+	if (!ae->round.background && ae->round.initiator && ae->state == ANTI_ENTROPY_DIGESTS)
+		lacks_request_changes(session->peer, "the last resync was interrupted");
+	else if (!ae->round.background && (ae->round.initiator || ae->ends_sent[END_SENT]))
 		lacks_round_repeat(session, &ae->round, "the last resync was interrupted");
 	anti_entropy_free(session);
 }

@@ -156,8 +156,8 @@ request_from_primary(const struct apply_context *ctx)
 	unsigned n = placement_holders(w, placement_point(w, ctx->record->key), holders);
 
 	if (n > 0 && w->outgoing[holders[0]] != NULL)
-		anti_entropy_request(
-		    w->outgoing[holders[0]]->peer, "a replica has sent one of its items");
+		lacks_request_key(w->outgoing[holders[0]]->peer, &ctx->key,
+		    "a replica has sent one of its items");
 }
 
 /* Whether the peer, which holds the record's key as this node does, is all that the key has of replicas. */

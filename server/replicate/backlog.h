@@ -33,7 +33,7 @@ enum backlog_what {
 	BACKLOG_TOUCH,
 	BACKLOG_LOGGED, /* a marker for a change in an edit log: see edits/log.h */
 	BACKLOG_EVICT, /* this node, the primary, has evicted the item: its replicas are to do so */
-	BACKLOG_EVICT_STRUCTURE, /* the same for an item that is no string */
+	BACKLOG_EVICT_STRUCTURE, /* the same for an item that may be no string */
 	BACKLOG_EVICT_COPY /* this node has evicted a copy: the primary is to evict the item */
 };
 

@@ -47,12 +47,23 @@ anti_entropy_request(struct replicate_peer *peer, const char *why)
 	request(peer, why);
 }
 
-/* The request comes first, because it keeps a recording from ending. */
+/* The lock keeps the recording from ending before the request. */
+void
+lacks_request_key(struct replicate_peer *peer, const struct store_key *key, const char *why)
+{
+	struct replicate *r = peer->replicate;
+
+	lock_take(&r->lock);
+	if (partial_begin(r) && key != NULL)
+		partial_note(&r->partial, key);
+	request(peer, why);
+	lock_release(&r->lock);
+}
+
 void
 lacks_request_changes(struct replicate_peer *peer, const char *why)
 {
-	request(peer, why);
-	partial_begin(peer->replicate);
+	lacks_request_key(peer, NULL, why);
 }
 
 void

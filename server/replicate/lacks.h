@@ -28,6 +28,7 @@ struct replica_session;
 struct replicate;
 struct replicate_peer;
 struct replicate_worker;
+struct store_key;
 
 /* ---------------------------------------------------------------- events */
 
@@ -43,8 +44,9 @@ void lacks_doubt(struct replicate_peer *peer, enum source_trust trust, const cha
 void lacks_gap(struct replicate_peer *peer, const char *why);
 
 /* A request, and a doubt of the kind SOURCE_BEHIND, for an event that is no lapse (partial/partial.h):
- * a partial round may answer them. Hold no lock. */
+ * a partial round may answer them. That round also compares KEY, unless it is NULL. Hold no lock. */
 void lacks_request_changes(struct replicate_peer *peer, const char *why);
+void lacks_request_key(struct replicate_peer *peer, const struct store_key *key, const char *why);
 void lacks_doubt_changes(struct replicate_peer *peer, const char *why);
 
 /* The link of SESSION has come up, to the process INCARNATION of the peer; or it has gone down. */

@@ -51,7 +51,7 @@ is_background_due(const struct replica_session *session)
 
 	return interval != 0 && !w->checks && session->node > w->placement.self &&
 	    w->placement.copies > 0 && load_relaxed(&session->peer->compared) != 0 &&
-	    w->replicate->transport->clock() >= load_relaxed(&session->peer->finished) + interval;
+	    w->replicate->transport->clock() >= load_relaxed(&session->peer->walked) + interval;
 }
 
 enum lacks_round_kind
@@ -106,11 +106,14 @@ lacks_round_finish(
 {
 	const struct replicate_worker *w = session->worker;
 	struct replicate_peer *peer = session->peer;
+	const uint64_t now = peer->transport->clock();
 	const bool lasts = round->epoch >= placement_since(w, session->node);
 	const bool is_last =
 	    load_relaxed(&peer->anti_entropy_wanted) == load_relaxed(&peer->anti_entropy_begun);
 
-	store_relaxed(&peer->finished, peer->transport->clock());
+	store_relaxed(&peer->finished, now);
+	if (!round->is_partial)
+		store_relaxed(&peer->walked, now);
 	if (is_last && !repeat && !leaves && !round->is_partial && !round->is_mixed)
 		partial_note_full_round(session, round);
 	if (round->background)

@@ -307,6 +307,11 @@ void replicate_compare(struct replicate *r, uint64_t node_id);
 void replicate_compare_changes(struct replicate *r, uint64_t node_id);
 void replicate_doubt_changes(struct replicate *r, uint64_t node_id);
 
+/* The topology TO of the node SELF follows FROM. The cluster's thread calls this before anything
+ * else changes because of TO. */
+void replicate_pass_topology(
+    struct replicate *r, const struct topology *from, const struct topology *to, uint64_t self);
+
 /* The node NODE_ID may miss a flush for good, so its next resync must be a full one. */
 void replicate_leave_behind(struct replicate *r, uint64_t node_id);
 

@@ -144,6 +144,7 @@ struct replicate_peer {
 	uint64_t gaps, gaps_closed;
 	uint64_t last_void; /* the number of the last doubt of the kind SOURCE_VOID */
 	uint64_t finished;  /* when a round last ran to its end, by the transport's clock */
+	uint64_t walked;    /* the same without partial rounds */
 
 	/* Atomic; from the first contact with the peer, and from its last greeting. */
 	uint64_t first_incarnation; /* 0 = there was no contact */

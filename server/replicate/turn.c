@@ -57,7 +57,7 @@ take_background(struct replicate_worker *w)
 		enum backlog_what what = (enum backlog_what)e->what;
 
 		if (what >= BACKLOG_EVICT && mutation_is_copy(w, key, was_copy) != was_copy)
-			what = was_copy ? BACKLOG_EVICT : BACKLOG_EVICT_COPY;
+			what = was_copy ? BACKLOG_EVICT_STRUCTURE : BACKLOG_EVICT_COPY;
 		partial_note_name(r, key);
 		(void)backlog_append(&w->backlog, what, key, e->seqno, 0);
 	}

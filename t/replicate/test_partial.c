@@ -116,6 +116,18 @@ Test(partial, the_recording_ends_by_itself)
 	cr_assert(resyncs_partially());
 }
 
+Test(partial, does_not_put_off_the_background_resync)
+{
+	struct replicate *r = sim.nodes[0].replicate;
+
+	r->options.resync_interval = sim_time - peer_at(0)->walked + UINT64_C(100000000);
+	for (unsigned i = 0; i < 20 && stats().checks == 0; i++) {
+		replicate_doubt_changes(sim.nodes[1].replicate, sim_ids[0]);
+		cr_assert(sim_go_on(&sim));
+	}
+	cr_assert_gt(stats().checks, 0);
+}
+
 /* A responder's lapse is covered by the second round that the peer begins. */
 Test(partial, a_lapse_at_either_node_makes_the_round_full)
 {
@@ -167,7 +179,7 @@ Test(partial, a_recording_that_overflows_is_a_lapse)
 	struct replicate *r = sim.nodes[0].replicate;
 	char name[NAME_ROOM];
 
-	partial_begin(r);
+	replicate_compare_changes(r, sim_ids[1]);
 	for (unsigned n = 0; partial_is_complete(&r->partial); n++) {
 		cr_assert_lt(n, 100000);
 		partial_note_name(r, name_of(n, name));
@@ -204,6 +216,15 @@ Test(partial, an_older_release_gets_no_partial_round)
 	for (struct sim_link *link = sim.links; link < sim.links + SIM_LINKS; link++)
 		for (unsigned i = 0; i < 2 && link->up; i++)
 			link->side[i].session->is_before_0_6 = true;
+	cr_assert_not(resyncs_partially());
+}
+
+Test(partial, a_durable_cluster_gets_no_partial_round)
+{
+	sim_stop(&sim);
+	sim = (struct sim){
+	    .count = 2, .copies = 1, .memory = 64u << 20, .backlog = 4096, .durable = true};
+	sim_begin(&sim);
 	cr_assert_not(resyncs_partially());
 }
 

@@ -18,6 +18,7 @@ SCRIPT_TESTS += \
 	t/upgrade/journal.py \
 	t/upgrade/memory_file.py \
 	t/upgrade/memory_report.py \
+	t/upgrade/pauses.py \
 	t/upgrade/pools.py \
 	t/upgrade/receipts.py \
 	t/upgrade/redis_data.py \
@@ -73,6 +74,9 @@ FULL_ONLY_TESTS += \
 	t/upgrade/slots.py \
 	t/upgrade/string_edits.py \
 	t/upgrade/trees.py
+
+# t/replicate/test_partial has the short form of this one.
+FULL_ONLY_TESTS += t/upgrade/pauses.py
 
 EXTRA_DIST += \
 	t/upgrade/cluster-0.4.0.tar.xz \

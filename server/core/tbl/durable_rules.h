@@ -114,6 +114,8 @@ DURABLE_RULE(GAP_ON_MEETING, TOPOLOGY, "a restarted replica gets a part of a tra
     "replicate/test_durable a_new_process_gets_the_missed_transaction_whole")
 DURABLE_RULE(SYNCED_POSITION, TOPOLOGY, "a node starts from an old journal as if it had all confirmed writes",
     "membership/test_whole 15 durable old-journal")
+DURABLE_RULE(FULL_ROUNDS, TOPOLOGY, "a resync leaves out keys by rules that hold only for a cache",
+    "replicate/test_partial a_durable_cluster_gets_no_partial_round")
 
 /* Hash tags stay whole */
 DURABLE_RULE(MEND, TOPOLOGY, "a resync repairs a hash tag key by key",

@@ -19,7 +19,6 @@
 #include "server/membership/repair/inherit.h"
 #include "server/membership/thread.h"
 #include "server/replicate/custody.h"
-#include "server/replicate/partial/partial.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
 
@@ -104,7 +103,7 @@ pass(struct passage *p, struct topology *from, const struct topology *to)
 	struct map_set dropped;
 	bool drops, same;
 
-	partial_pass(p->cl->replicate, from, to, p->cl->node_id);
+	replicate_pass_topology(p->cl->replicate, from, to, p->cl->node_id);
 	drops = inherit(p->cl, from, to, &dropped);
 	custody_pass(p->cl->replicate, from, to, &dropped);
 	learner_follow(p->cl, from, to);

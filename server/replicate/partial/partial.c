@@ -6,13 +6,15 @@
 #include "base/assert.h"
 #include "base/progress.h"
 #include "cluster/changes.h"
+#include "server/core/durable.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "slab/flush.h"
 
-/* A recording lasts for so long after it was last asked for, because a failback is about to follow. */
-#define LINGER_US 2000000u
+/* A recording lasts for so long after it was last asked for; and longer if a failback may follow. */
+#define LINGER_US   2000000u
+#define FAILBACK_US 60000000u
 
 #define SEED_WORK 256u /* of one key, as in base/progress.h */
 
@@ -76,14 +78,17 @@ partial_meet(struct replicate_peer *peer)
 void
 partial_note_full_round(struct replica_session *session, const struct lacks_round *round)
 {
+	struct replicate *r = session->worker->replicate;
 	struct partial_peer *p = &session->peer->partial;
 
+	lock_take(&r->lock); /* is_lapse must see all of this or nothing */
 	raise_relaxed(&p->covered, round->initiator ? round->lapses : load_relaxed(&p->answered));
 	if (!round->initiator)
 		raise_relaxed(&p->answered, round->lapses);
-	raise_relaxed(&p->recording, load_relaxed(&session->worker->replicate->partial.recording));
+	raise_relaxed(&p->recording, r->partial.recording);
 	raise_relaxed(&p->epoch, round->epoch);
 	store_relaxed(&p->incarnation, session->peer_incarnation);
+	lock_release(&r->lock);
 }
 
 static bool
@@ -117,7 +122,7 @@ is_of_use(const struct replicate *r)
 {
 	const struct replicate_peer *peer;
 
-	if (load_relaxed(&r->is_durable))
+	if (DURABLE_COPY(FULL_ROUNDS, load_relaxed(&r->is_durable)))
 		return false;
 	LIST_FOREACH(peer, &r->peers, entry)
 		if (!needs_full_round(peer))
@@ -125,10 +130,10 @@ is_of_use(const struct replicate *r)
 	return false;
 }
 
-/* Returns whether there is a complete recording. A worker that finds the new number finds the
- * observer too, so its writes are either seeds or observed. */
-static bool
-begin(struct replicate *r)
+/* A worker that finds the new number finds the observer too, so its writes are either seeds or
+ * observed. */
+bool
+partial_begin(struct replicate *r)
 {
 	struct partial *p = &r->partial;
 
@@ -144,18 +149,13 @@ begin(struct replicate *r)
 }
 
 void
-partial_begin(struct replicate *r)
-{
-	lock_take(&r->lock);
-	(void)begin(r);
-	lock_release(&r->lock);
-}
-
-void
 partial_note_ahead(struct replicate *r, uint64_t epoch)
 {
-	if (!partial_records(&r->partial))
-		partial_begin(r);
+	if (!partial_records(&r->partial)) {
+		lock_take(&r->lock);
+		(void)partial_begin(r);
+		lock_release(&r->lock);
+	}
 	raise_relaxed(&r->partial.ahead, epoch);
 }
 
@@ -181,19 +181,23 @@ static bool
 is_needed(const struct replicate_worker *w)
 {
 	const struct replicate *r = w->replicate;
+	const uint64_t unused = r->transport->clock() - r->partial.needed_at;
 
 	if (r->partial.rounds > 0 || mark_uses_recording(r) ||
 	    w->placement.epoch != r->partial.epoch)
 		return true;
 	if (!partial_is_complete(&r->partial))
 		return false;
-	if (r->transport->clock() < r->partial.needed_at + LINGER_US)
+	if (unused < LINGER_US)
 		return true;
 	for (unsigned i = 0; i < w->placement.count; i++) {
 		const struct replica_session *session = w->outgoing[i];
 
-		if (session != NULL && !is_in_sync(session) && !needs_full_round(session->peer) &&
-		    !load_relaxed(&session->peer->freshness.exited))
+		if (session == NULL || needs_full_round(session->peer) ||
+		    load_relaxed(&session->peer->freshness.exited))
+			continue;
+		if (!is_in_sync(session) ||
+		    (unused < FAILBACK_US && !(w->eligible && placement_is_eligible(w, i))))
 			return true;
 	}
 	return false;
@@ -367,14 +371,14 @@ changes_anything(const struct passing *p)
 
 /* The recording cannot end between the two locked parts, because no worker has TO yet. */
 void
-partial_pass(
+replicate_pass_topology(
     struct replicate *r, const struct topology *from, const struct topology *to, uint64_t self)
 {
 	struct passing p = {.to = to};
 	const uint64_t epoch = topology_epoch(to);
 	const bool follows = topology_epoch(from) == load_relaxed(&r->partial.epoch) &&
 	    topology_epoch(from) + 1 == epoch && topology_regrouped(from, to) == 0 &&
-	    !topology_is_durable(from) && !topology_is_durable(to);
+	    !DURABLE_TOPOLOGY(FULL_ROUNDS, from) && !DURABLE_TOPOLOGY(FULL_ROUNDS, to);
 	struct replicate_peer *peer;
 
 	if (follows)
@@ -383,7 +387,7 @@ partial_pass(
 	if (!follows)
 		lapse_in(r, epoch);
 	else if (changes_anything(&p) || partial_records(&r->partial))
-		p.has_base = begin(r) && keep_base(r, from);
+		p.has_base = partial_begin(r) && keep_base(r, from);
 	raise_relaxed(&r->partial.epoch, epoch);
 	lock_release(&r->lock);
 	if (p.has_base && topology_digest(r->partial.base) == topology_digest(from))
@@ -422,7 +426,7 @@ is_allowed(const struct replica_session *session)
 {
 	const struct replicate_worker *w = session->worker;
 
-	return !session->is_before_0_6 && !w->placement.durable && session->node != NODE_NONE &&
+	return !session->is_before_0_6 && !DURABLE(FULL_ROUNDS, w) && session->node != NODE_NONE &&
 	    session->peer_incarnation == load_relaxed(&session->peer->partial.incarnation) &&
 	    !needs_full_round(session->peer) && store_flush_stats(w->replicate->store).marks == 0;
 }
@@ -436,7 +440,7 @@ partial_acquire(struct replica_session *session)
 	if (!is_allowed(session))
 		return false;
 	lock_take(&r->lock);
-	is_possible = begin(r) && !needs_full_round(session->peer);
+	is_possible = partial_begin(r) && !needs_full_round(session->peer);
 	r->partial.rounds += is_possible;
 	lock_release(&r->lock);
 	partial_seed(session->worker);

@@ -75,8 +75,9 @@ partial_is_complete(const struct partial *p)
 	return partial_records(p) && !load_relaxed(&p->keys.is_incomplete);
 }
 
-/* Begins a recording, or keeps the present one for a while. Hold no lock at all. */
-void partial_begin(struct replicate *r);
+/* Begins a recording, or keeps the present one for a while. Returns whether there is a complete one.
+ * The caller holds the lock of R. */
+bool partial_begin(struct replicate *r);
 
 /* Adds KEY or NAME to the recording, if there is one. Any lock may be held. */
 static inline void
@@ -91,14 +92,9 @@ void partial_note_name(struct replicate *r, struct slice name);
 /* A frame of the later topology EPOCH is about to be applied. */
 void partial_note_ahead(struct replicate *r, uint64_t epoch);
 
-/* The topology TO of the node SELF follows FROM. The cluster's thread calls this before anything
- * else changes because of TO. */
-void partial_pass(
-    struct replicate *r, const struct topology *from, const struct topology *to, uint64_t self);
-
 /* For W's thread. partial_seed must precede anything by which W forgets unacknowledged writes without
- * sending them. A placement whose topology has not come through partial_pass is a lapse. The tick
- * ends a recording that nobody needs. */
+ * sending them. A placement whose topology has not come through replicate_pass_topology is a lapse.
+ * The tick ends a recording that nobody needs. */
 void partial_seed(struct replicate_worker *w);
 void partial_take_placement(struct replicate_worker *w, uint64_t epoch);
 void partial_tick(struct replicate_worker *w);
