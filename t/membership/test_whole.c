@@ -487,6 +487,8 @@ run_partial_rounds(void)
 {
 	run_named("partial pause partition drain", 1, PARTIAL_ROUNDS);
 	run_named("partial structures replicas-2", 1, PARTIAL_ROUNDS);
+	/* A primary fails over with writes that it has not sent. */
+	run_named("partial pause partition dead-link", 41, 1);
 	/* A gap waits for a resync that a full node defers until the failback. */
 	run_named(
 	    "partial replicas-2 small-memory pause partition dead-link overflow drain", 2348, 1);
