@@ -492,6 +492,8 @@ run_partial_rounds(void)
 	/* A gap waits for a resync that a full node defers until the failback. */
 	run_named(
 	    "partial replicas-2 small-memory pause partition dead-link overflow drain", 2348, 1);
+	/* A node fetches what the primaries lack from replicas whose resync is deferred. */
+	run_named("partial", 112403, 1);
 	ASSERT(totals->partial_rounds > 0 && totals->short_scans > 0);
 }
 

@@ -2,6 +2,10 @@
  * whole.h. */
 #include "t/membership/whole.h"
 
+#include "server/replicate/lacks.h"
+#include "server/replicate/refill.h"
+#include "server/replicate/state.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -46,6 +50,26 @@ describe(const struct topology *t)
 	return text;
 }
 
+static void
+print_due_resyncs(const struct whole_node *n)
+{
+	const struct replicate_worker *w = n->m.worker->cluster->replicate;
+
+	for (unsigned i = 0; i < w->placement.count; i++) {
+		const struct replicate_peer *p =
+		    w->outgoing[i] != NULL ? w->outgoing[i]->peer : NULL;
+
+		if (p == NULL || p->compared == w->placement.epoch)
+			continue;
+		(void)fprintf(stderr, "    a resync with %c is due: %" PRIu64 " rounds%s%s%s%s\n",
+		    topology_node_name(w->placement.topology, i).ptr[0], p->rounds,
+		    lacks_has_gap(p) ? ", a gap" : "",
+		    lacks_trust(p) != SOURCE_CURRENT ? ", a doubt" : "",
+		    p->left_to_others ? ", items left to other nodes" : "",
+		    refill_holds_round(w->outgoing[i]) ? ", held back" : "");
+	}
+}
+
 void
 whole_print(const struct whole *a)
 {
@@ -66,6 +90,8 @@ whole_print(const struct whole *a)
 									      : ", has no lease",
 			    n->page.voters_heard, n->page.voters, describe(n->cluster->topology));
 		(void)fprintf(stderr, "\n");
+		if (n->phase != WHOLE_DOWN)
+			print_due_resyncs(n);
 	}
 }
 

@@ -13,6 +13,7 @@
 #include "server/membership/impl.h"
 #include "server/membership/repair/inherit.h"
 #include "server/membership/restart/recovery.h"
+#include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/shortfall.h"
 #include "server/replicate/waiver.h"
@@ -82,11 +83,29 @@ begin_deferral(struct cluster *cl, const struct topology *from, const struct top
 	replicate_defer_copies(cl->replicate, true);
 }
 
+/* Whether the replaced nodes are back, and keep their marks only until another node has caught up.
+ * That node may fetch items in vain for as long as the other holders differ. */
+static bool
+delays_other_node(const struct cluster *cl)
+{
+	bool any = false;
+
+	for (unsigned i = 0; i < topology_count(cl->topology); i++) {
+		const struct topology_node *node = topology_node(cl->topology, i);
+
+		if (node->replaced && !node->eligible)
+			return false;
+		any |= !node->eligible && !node->witness;
+	}
+	return any && replicate_peer_catches_up(cl);
+}
+
 static void
 end_deferral(struct learner *l, struct cluster *cl)
 {
 	if (l->deferred_at == 0 || !publish_is_taken(cl) ||
-	    (may_defer(cl, cl->topology) && monotonic_ms() - l->deferred_at < replace_after_ms(cl)))
+	    (may_defer(cl, cl->topology) && !delays_other_node(cl) &&
+		monotonic_ms() - l->deferred_at < replace_after_ms(cl)))
 		return;
 	l->deferred_at = 0;
 	replicate_defer_copies(cl->replicate, false);
