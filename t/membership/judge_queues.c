@@ -373,6 +373,9 @@ judge_queues_settle(struct judge *j)
 	for (unsigned n = 0; n < CLIENTS; n++) {
 		while (!j->queues.all[n].is_checked && j->all->now < end)
 			judge_step(j, end);
+		/* The voters may turn durable mode off only now, and the clients stop then. */
+		if (!topology_is_durable(j->all->nodes[0].cluster->topology))
+			return;
 		if (!j->queues.all[n].is_checked)
 			judge_fail(
 			    j, JUDGE_KEYS, "unavailable: no transaction of queue %u succeeds", n);
