@@ -194,14 +194,14 @@ log_in_by_certificates(struct worker *w)
 	}
 }
 
+/* Takes over the reference to LIST. */
 static void
-follow_list(struct worker *w)
+follow_list(struct worker *w, const struct user_list *list)
 {
 	/* What every client is before the first list. */
 	static const struct user unrestricted = {
 	    .name = {USER_ANYBODY, 1}, .groups = USER_ALL, .rules = {"", 0}};
 	const struct user_list *old = w->users;
-	const struct user_list *list = logins_take(w->server->logins);
 	struct conn *c;
 
 	w->users = list;
@@ -220,10 +220,26 @@ follow_list(struct worker *w)
 	logins_release(w->server->logins, &old);
 }
 
+/* After a pause, another worker can renew the lease before W has had a turn without it. W's clients
+ * must go all the same: their users may have been removed and added again. */
+static void
+follow_latest_list(struct logins *l, struct worker *w)
+{
+	const struct user_list *list = logins_take(l);
+	const uint32_t lapses = load_relaxed(&l->lapses);
+
+	if (lapses != w->users_lapses && !user_list_is_outdated(w->users))
+		follow_list(w, logins_take_nobody(l));
+	w->users_lapses = lapses;
+	follow_list(w, list);
+}
+
 static bool
 has_latest_list(struct logins *l, const struct worker *w)
 {
-	return w->users == (logins_are_current(l) ? load_acquire(&l->list) : &l->nobody);
+	const struct user_list *list = logins_are_current(l) ? load_acquire(&l->list) : &l->nobody;
+
+	return w->users == list && w->users_lapses == load_relaxed(&l->lapses);
 }
 
 static void
@@ -254,7 +270,7 @@ logins_turn(struct worker *w)
 	if (l == NULL)
 		return;
 	if (!has_latest_list(l, w))
-		follow_list(w);
+		follow_latest_list(l, w);
 	if (load_relaxed(&l->over_count) > 0)
 		wake_conns(l, w);
 }

@@ -57,6 +57,7 @@ struct logins {
 	uint64_t auth_cmds, auth_errors; /* atomic; see logins_add_counters */
 	uint64_t current_until;          /* atomic; see logins_lease */
 	uint64_t stretched_until;        /* atomic; see logins_stretch_lease */
+	uint32_t lapses;                 /* atomic; how often a lease was set after one had ended */
 	uint32_t sidecars_behind;        /* atomic */
 	struct user_list nobody;         /* in effect without a lease */
 
@@ -90,6 +91,9 @@ void login_resume(struct login *login, const struct user_list *list);
 
 /* Takes over LIST, which has the users of the file, and tells the workers. */
 void logins_publish(struct logins *l, struct user_list *list);
+
+/* Like logins_take, for the empty list. */
+const struct user_list *logins_take_nobody(struct logins *l);
 
 /* Counts a worker that now serves by LIST. */
 void logins_count_worker(struct logins *l, const struct user_list *list);

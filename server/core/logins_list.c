@@ -15,7 +15,8 @@ logins_clock(void)
 	return clock_read_ns(CLOCK_BOOTTIME) / 1000000;
 }
 
-/* The acquire pairs with logins_set_lease: who sees a new lease also sees the list that it is for. */
+/* The acquire pairs with logins_set_lease: who sees a new lease also sees the list that it is for,
+ * and the lapse before it. */
 uint64_t
 logins_proven_lease(const struct logins *l)
 {
@@ -48,6 +49,8 @@ logins_are_in_doubt(const struct logins *l)
 void
 logins_set_lease(struct logins *l, uint64_t until)
 {
+	if (!logins_are_current(l))
+		(void)add_relaxed(&l->lapses, 1u);
 	store_release(&l->current_until, until);
 }
 
@@ -77,6 +80,17 @@ logins_take(struct logins *l)
 
 	lock_take(&l->lock);
 	list = refer_to(l, logins_are_current(l) ? l->list : &l->nobody);
+	lock_release(&l->lock);
+	return list;
+}
+
+const struct user_list *
+logins_take_nobody(struct logins *l)
+{
+	const struct user_list *list;
+
+	lock_take(&l->lock);
+	list = refer_to(l, &l->nobody);
 	lock_release(&l->lock);
 	return list;
 }

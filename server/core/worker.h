@@ -73,8 +73,9 @@ struct worker {
 	struct cluster_worker *cluster; /* NULL: a node by itself */
 	const struct user_list *users;  /* NULL: --users is not given; see logins.h */
 	const struct io_driver *driver;
-	void *loop;   /* the driver's */
-	uint32_t now; /* the clock of the store when this turn began */
+	void *loop;            /* the driver's */
+	uint32_t now;          /* the clock of the store when this turn began */
+	uint32_t users_lapses; /* logins.lapses when it took USERS */
 
 	/* Until when the answers of this turn may leave, which were made by the topology of LEASE_EPOCH; NULL = for ever. The cluster
 	 * sets both when a turn begins. */

@@ -5,6 +5,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "server/core/dismiss.h"
 #include "server/core/logins.h"
 #include "t/lib/machine.h"
 
@@ -16,14 +17,14 @@ struct fixture {
 };
 
 static struct logins *
-logins_of_bob(struct fixture *f)
+logins_of(struct fixture *f, enum login_source source, const char *text)
 {
 	const int fd = memfd_create("passwords", MFD_CLOEXEC);
 	struct logins *logins;
 
-	assert_true(dprintf(fd, "bob:secret\n") > 0);
+	assert_true(dprintf(fd, "%s", text) > 0);
 	(void)snprintf(f->path, sizeof(f->path), "/proc/self/fd/%d", fd);
-	assert_true(logins_new(&logins, LOGINS_AUTH_FILE, f->path));
+	assert_true(logins_new(&logins, source, f->path));
 	(void)close(fd);
 	return logins;
 }
@@ -36,7 +37,7 @@ set_up(void **state)
 	if (f == NULL)
 		return -1;
 	machine_init(&f->m, (size_t)64 << 20);
-	f->m.server.logins = logins_of_bob(f);
+	f->m.server.logins = logins_of(f, LOGINS_AUTH_FILE, "bob:secret\n");
 	f->m.server.auth_required = true;
 	f->m.server.limits.sasl = true;
 	f->c = machine_conn(&f->m);
@@ -183,6 +184,35 @@ test_too_large_before_authentication_removes_nothing(void **state)
 	free(value);
 }
 
+/* Another worker can renew the lease before this one has had a turn without it. */
+static void
+test_a_lease_that_ends_between_two_turns_dismisses_clients(void **state)
+{
+	struct fixture *f = *state;
+	struct worker *w = f->c->worker;
+	struct logins *l = logins_of(f, LOGINS_USERS, "bob all\n");
+
+	conn_free(&f->c);
+	logins_free(&f->m.server.logins);
+	f->m.server.logins = l;
+	logins_turn(w);
+	for (int round = 0; round < 2; round++) {
+		if (f->c != NULL)
+			conn_free(&f->c);
+		f->c = machine_conn(&f->m);
+		assert_true(conn_set_user(f->c, SLICE_LITERAL("bob")));
+		logins_set_lease(l, UINT64_MAX - 1);
+		logins_turn(w);
+		ask(f, "mn\r\n", "MN\r\n");
+
+		logins_set_lease(l, 0);
+		logins_set_lease(l, UINT64_MAX);
+		logins_turn(w);
+		assert_true(conn_is_dismissed(f->c));
+		assert_false(user_list_is_outdated(w->users));
+	}
+}
+
 #define WITH_MACHINE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int
@@ -194,6 +224,7 @@ main(void)
 	    WITH_MACHINE(test_binary_command_before_authentication_ends_it),
 	    WITH_MACHINE(test_long_value_before_authentication_ends_it),
 	    WITH_MACHINE(test_too_large_before_authentication_removes_nothing),
+	    WITH_MACHINE(test_a_lease_that_ends_between_two_turns_dismisses_clients),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

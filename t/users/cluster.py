@@ -174,6 +174,27 @@ def a_paused_node():
         assert session.rest() == b"" and bystander.ask(b"mn\r\n") == b"MN\r\n"
 
 
+@full_story
+def a_worker_that_resumes_after_the_lease_is_renewed():
+    """The user has come back with another password, so only the end of the lease closes the old sessions."""
+    def is_renewed():
+        with contextlib.suppress(OSError, EOFError), c.connect(timeout=0.5) as probe:
+            return redis(probe, "AUTH", "gone", "new") == b"+OK\r\n"
+
+    with Nodes(3) as cluster, contextlib.ExitStack() as late:
+        a, _, c = cluster.nodes
+        sessions = [client(c, "gone") for _ in range(8)]
+        with voting.paused(c.pid, voting.keeper_of(c)):
+            late.enter_context(voting.hung(c.pid, "worker 1"))
+            edit(a, "remove gone")
+            edit(a, f"add gone {hashed('new')} read,write")
+        testlib.wait_for(is_renewed, "a login at worker 0")
+        late.close()
+        for session in sessions:
+            session.send(b"mn\r\nquit\r\n")
+        assert not any(replies := [session.rest() for session in sessions]), replies
+
+
 def partition(**more):
     with testcluster.new_lab(4) as lab, Nodes(3, lab=lab, **more) as cluster:
         lab.partition([1], [2, 3, 4])
@@ -278,5 +299,6 @@ def a_slow_reader_keeps_no_permission():
 
 
 voting.run([changes_reach_nodes_and_sidecars, an_outdated_and_a_replaced_node_are_no_quorum, a_survivor_serves_and_refuses_changes,
-            replies_stay_true_after_crashes, failing_disks_do_not_count, a_paused_node, a_partition, a_partition_with_etcd,
-            members_come_and_go, the_switch_from_files, the_first_node_has_the_odd_file, a_slow_reader_keeps_no_permission], __doc__)
+            replies_stay_true_after_crashes, failing_disks_do_not_count, a_paused_node, a_worker_that_resumes_after_the_lease_is_renewed,
+            a_partition, a_partition_with_etcd, members_come_and_go, the_switch_from_files, the_first_node_has_the_odd_file,
+            a_slow_reader_keeps_no_permission], __doc__)
