@@ -6,6 +6,7 @@ The nodes have the files of `ringctl init queue`: TLS, cluster users and one dur
 import concurrent.futures
 import contextlib
 import itertools
+import select
 import threading
 import time
 
@@ -18,6 +19,7 @@ from forms import full_story
 from resp import Error, encode
 
 PAST_THE_LEASE = 3.3  # seconds
+LARGE = b"x" * (12 << 20)
 
 
 def rest(c):
@@ -31,7 +33,6 @@ def rest(c):
 
 def replies_outlast_the_lease():
     """The requests leave the third node before it is paused, and their replies arrive meanwhile."""
-    large = b"x" * (12 << 20)
     with Queue() as queue:
         primary, third = queue.primary, queue.third
         queue.add_user(queue.primary, "gone")
@@ -40,10 +41,10 @@ def replies_outlast_the_lease():
         memcached = testlib.Connection(queue.tls.wrap_socket(third.connect().socket, server_hostname=third.host))
         login = b"app " + queue.passwords["app"].encode()
         assert memcached.ask(b"set auth 0 0 %d\r\n%s\r\n" % (len(login), login)) == b"STORED\r\n"
-        assert idle.pipeline([("RPUSH", "large", large), ("RPUSH", "small", "a", "b"), ("SET", "n", 1)]) == [1, 2, "OK"]
+        assert idle.pipeline([("RPUSH", "large", LARGE), ("RPUSH", "small", "a", "b"), ("SET", "n", 1)]) == [1, 2, "OK"]
         sleeper.send("BRPOP", "empty", 0)
         slow.send("LPOP", "large")
-        queue.wait_reply(primary, 0, "LLEN", "large")
+        assert select.select([slow.socket], [], [], testlib.PATIENCE)[0]  # until then, the reply could delay the requests below
         with contextlib.ExitStack() as pause:
             with voting.paused(primary.pid):
                 for job in jobs:
@@ -65,11 +66,21 @@ def replies_outlast_the_lease():
         assert (replies := rest(writer))[-1] == [1, 0, 1], replies
         assert memcached.rest().count(b"\n") == 1 and queue.call(primary, "GET", "n") == b"2"  # without a receipt, the reply can be an error
         slow.socket.sendall(encode("RPOP", "small") * 500000)
-        assert rest(slow) == [large]
+        assert rest(slow) == [LARGE]
         for job in jobs:
             job.port, replies = primary, rest(job.client)
             assert ("b'job'" in repr(replies)) + job.left() == 1, (job.take, replies)
         assert [queue.call(primary, "LLEN", key) for key in ("small", "empty")] == [1, 1]
+
+
+def a_large_reply_in_transit_outlasts_the_lease():
+    with Queue() as queue, queue.login(queue.third) as c:
+        assert c.call("RPUSH", "large", LARGE) == 1
+        c.send("LPOP", "large")
+        queue.wait_reply(queue.primary, 0, "LLEN", "large")
+        with queue.paused(queue.third):
+            time.sleep(PAST_THE_LEASE)
+        assert rest(c) == [LARGE]
 
 
 @full_story
@@ -174,6 +185,6 @@ def workers_of_a_paused_primary():
         count_jobs(queue, queue.primary, queue.paused)
 
 
-voting.run([replies_outlast_the_lease, a_repetition_takes_no_job_for_a_removed_user, workers_of_a_node_that_is_cut_off,
-            workers_of_a_paused_node, pipelines_of_a_paused_replica, pipelines_of_a_primary_that_is_cut_off,
-            workers_of_a_paused_primary], __doc__)
+voting.run([replies_outlast_the_lease, a_large_reply_in_transit_outlasts_the_lease, a_repetition_takes_no_job_for_a_removed_user,
+            workers_of_a_node_that_is_cut_off, workers_of_a_paused_node, pipelines_of_a_paused_replica,
+            pipelines_of_a_primary_that_is_cut_off, workers_of_a_paused_primary], __doc__)
