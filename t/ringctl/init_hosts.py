@@ -365,12 +365,15 @@ def script_server_starts_it(hosts):
     hosts.shell(f"""mkdir -p tree/script tree/ringctl; cd tree; cp {TOP}/script/server {TOP}/script/lib.sh script
         ln -s /bin/true script/bootstrap; ln ../ringcached .; ln ../ringctl ringctl; touch config.status; echo all: >Makefile""")
     log = hosts.home / "log0"
-    for count, words in enumerate((["--init", "queue"], ["ringcache-cluster"]), 1):
+    for count, words in enumerate((["--init", "queue"], ["ringcache-cluster"], ["ringcache-cluster"]), 1):
+        if count == 3:
+            hosts.shell("echo outdated >ringcache-cluster/app/password")
         with log.open("w") as out:
             script = hosts.popen(machines.DESK, ["tree/script/server", *words], stdout=out, stderr=out)
         testlib.wait_for(lambda: "Ctrl-C" in log.read_text() or script.poll() is not None, "the greeting")
-        assert ("no longer works" in log.read_text()) == (count == 2)
-        url = url_in(log.read_text()) if count == 1 else "rediss://app:second-password@127.0.0.1"
+        assert ("no longer works" in log.read_text()) == (count == 3)
+        url = url_in(log.read_text())
+        assert (":second-password@" in url) == (count > 1)
         assert hosts.client(url).incr("starts") == count
         hosts.shell("ringctl status --check && ringctl config diff && echo second-password | ringctl users password app")
         script.terminate()
