@@ -29,7 +29,7 @@
 
 /* A Redis command with more arguments ends its batch. It will probably be paced (server/resp/pace.c),
  * and then the commands behind it are parsed again, which takes long if they are like it. A cluster
- * needs the whole batch to tell which writes get receipts (server/resp/plan/write_convoy.c). */
+ * needs the whole batch to tell which writes get receipts (server/resp/convoy/write_convoy.c). */
 #define BATCHED_ARGUMENTS_MAX 64u
 
 /* ---------------------------------------------------------------- parsing ahead */

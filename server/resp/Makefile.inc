@@ -33,6 +33,7 @@ include server/resp/tracking/Makefile.inc
 include server/resp/script/Makefile.inc
 include server/resp/function/Makefile.inc
 include server/resp/plan/Makefile.inc
+include server/resp/convoy/Makefile.inc
 include server/resp/strings/Makefile.inc
 include server/resp/keys/Makefile.inc
 include server/resp/acl/Makefile.inc

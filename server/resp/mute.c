@@ -7,8 +7,8 @@
 #include "server/core/finish.h"
 #include "server/core/report.h"
 #include "server/resp/call.h"
+#include "server/resp/convoy/write_convoy.h"
 #include "server/resp/plan/ahead.h"
-#include "server/resp/plan/write_convoy.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/script/script.h"
 

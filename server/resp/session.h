@@ -123,7 +123,7 @@ struct resp_session {
 	/* See slots/redirect.c. */
 	struct moved_slots *moved; /* from malloc; NULL: none */
 	bool should_move;          /* see sentinel/minority.c */
-	bool has_unsafe_batch;     /* see plan/write_convoy.c */
+	bool has_unsafe_batch;     /* see convoy/write_convoy.c */
 	uint8_t convoy_halvings;   /* likewise */
 	bool was_paused;           /* the next command has waited for the end of a CLIENT PAUSE */
 

@@ -1,8 +1,5 @@
 server_resp_libresp_a_SOURCES += \
 	server/resp/plan/ahead.c server/resp/plan/ahead.h \
-	server/resp/plan/convoy_admit.c \
-	server/resp/plan/convoy_lanes.c \
-	server/resp/plan/convoy_members.c \
 	server/resp/plan/exec.c \
 	server/resp/plan/gather.c \
 	server/resp/plan/gathered.c server/resp/plan/gathered.h \
@@ -23,7 +20,5 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/plan/several.c server/resp/plan/several.h \
 	server/resp/plan/split_write.c server/resp/plan/split_write.h \
 	server/resp/plan/step.c \
-	server/resp/plan/update.c \
-	server/resp/plan/write_convoy.c server/resp/plan/write_convoy.h \
-	server/resp/plan/write_convoy_impl.h
+	server/resp/plan/update.c
 EXTRA_DIST += server/resp/plan/README.md

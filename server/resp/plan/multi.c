@@ -6,10 +6,10 @@
 
 #include "server/core/report.h"
 #include "server/core/worker.h"
+#include "server/resp/convoy/write_convoy.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/several.h"
-#include "server/resp/plan/write_convoy.h"
 
 #define OVER_BUDGET "OOM large transactions take too much memory on this node; try again later"
 

@@ -11,9 +11,9 @@
 #include "server/core/finish.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
+#include "server/resp/convoy/write_convoy_impl.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan/receipt_impl.h"
-#include "server/resp/plan/write_convoy_impl.h"
 #include "server/settings/settings.h"
 
 #define REPLIES_MAX     ((size_t)1 << 20)

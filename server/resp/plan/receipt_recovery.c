@@ -11,8 +11,8 @@
 #include <stdlib.h>
 
 #include "proto/resp/take.h"
+#include "server/resp/convoy/write_convoy_impl.h"
 #include "server/resp/plan/receipt_impl.h"
-#include "server/resp/plan/write_convoy_impl.h"
 
 struct recovery {
 	struct resp_plan *piece; /* of the present member; NULL if it has none yet */

@@ -53,7 +53,7 @@ struct program_worker {
 	struct vm *idle; /* Lua interpreters */
 	unsigned idle_count;
 	struct script_memo memo;
-	uint64_t mixes_from; /* as worker_clock_ms: see plan/convoy_members.c */
+	uint64_t mixes_from; /* as worker_clock_ms: see convoy/convoy_members.c */
 };
 
 enum frame_stage {

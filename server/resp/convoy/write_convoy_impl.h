@@ -1,10 +1,10 @@
-/* server/resp/plan/write_convoy_impl.h: what the files of a write convoy share. */
-#ifndef SERVER_RESP_PLAN_WRITE_CONVOY_IMPL_H
-#define SERVER_RESP_PLAN_WRITE_CONVOY_IMPL_H
+/* server/resp/convoy/write_convoy_impl.h: what the files of a write convoy share. */
+#ifndef SERVER_RESP_CONVOY_WRITE_CONVOY_IMPL_H
+#define SERVER_RESP_CONVOY_WRITE_CONVOY_IMPL_H
 
 #include "server/link/cluster.h"
+#include "server/resp/convoy/write_convoy.h"
 #include "server/resp/plan/plan_impl.h"
-#include "server/resp/plan/write_convoy.h"
 
 /* No member begins behind so many commands of the input, and none ends behind twice as many. */
 #define CONVOY_FOLLOWERS_MAX 511u

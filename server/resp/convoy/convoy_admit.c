@@ -1,10 +1,10 @@
-/* server/resp/plan/convoy_admit.c: admits the members of a convoy one by one, on their primary. */
+/* server/resp/convoy/convoy_admit.c: admits the members of a convoy one by one, on their primary. */
 #include "base/monotonic.h"
 #include "proto/resp/take.h"
 #include "server/resp/blocking/conditions.h"
+#include "server/resp/convoy/write_convoy_impl.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
-#include "server/resp/plan/write_convoy_impl.h"
 #include "server/resp/types/pops.h"
 #include "slab/locks/keylock.h"
 #include "slab/quota.h"

@@ -1,4 +1,4 @@
-/* server/resp/plan/convoy_lanes.c: a write convoy whose blocks have several primaries.
+/* server/resp/convoy/convoy_lanes.c: a write convoy whose blocks have several primaries.
  *
  * Consecutive transactions for different primaries may take effect in any order, unless one of them
  * keeps its place (convoy_members.c). So the blocks of each primary form a *lane* with a plan of its
@@ -12,8 +12,8 @@
 #include <stdlib.h>
 
 #include "server/link/link.h"
+#include "server/resp/convoy/write_convoy_impl.h"
 #include "server/resp/impl.h"
-#include "server/resp/plan/write_convoy_impl.h"
 
 #define BLOCKS_MAX (CONVOY_FOLLOWERS_MAX + 2)
 

@@ -1,13 +1,13 @@
-/* server/resp/plan/write_convoy.c: see write_convoy.h. This file has the report, and its replies. */
+/* server/resp/convoy/write_convoy.c: see write_convoy.h. This file has the report, and its replies. */
 #include <stdlib.h>
 
 #include "proto/resp/take.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/blocking.h"
+#include "server/resp/convoy/write_convoy_impl.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
 #include "server/resp/plan/multi.h"
-#include "server/resp/plan/write_convoy_impl.h"
 #include "server/resp/tally.h"
 #include "server/resp/types/pops.h"
 

@@ -1,14 +1,14 @@
-/* server/resp/plan/convoy_members.c: chooses the members of a write convoy, on the client's node. */
+/* server/resp/convoy/convoy_members.c: chooses the members of a write convoy, on the client's node. */
 #include "auth/selector.h"
 #include "base/key_name.h"
 #include "server/core/compat.h"
 #include "server/core/durable.h"
 #include "server/core/logins.h"
 #include "server/link/link.h"
+#include "server/resp/convoy/write_convoy_impl.h"
 #include "server/resp/guards.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan/multi.h"
-#include "server/resp/plan/write_convoy_impl.h"
 #include "server/resp/script/script.h"
 #include "server/resp/slots/redirect.h"
 #include "server/resp/types/pops.h"

@@ -1,4 +1,4 @@
-/* server/resp/plan/write_convoy.h: lets pipelined writes that need a plan share their sync.
+/* server/resp/convoy/write_convoy.h: lets pipelined writes that need a plan share their sync.
  *
  * Several keys, a program or a receipt (receipt.h) require a plan. A connection runs one plan at a time,
  * and that ends only when its writes are confirmed. So the commands behind such a write join its plan
@@ -16,8 +16,8 @@
  *
  * The worker that owns the connection calls all functions.
  */
-#ifndef SERVER_RESP_PLAN_WRITE_CONVOY_H
-#define SERVER_RESP_PLAN_WRITE_CONVOY_H
+#ifndef SERVER_RESP_CONVOY_WRITE_CONVOY_H
+#define SERVER_RESP_CONVOY_WRITE_CONVOY_H
 
 #include <stdbool.h>
 
