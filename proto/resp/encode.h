@@ -1,4 +1,4 @@
-/* proto/resp/encode.h: appends commands to a buffer. The caller checks whether that has failed. */
+/* proto/resp/encode.h: writes commands. The caller checks whether a buffer has failed. */
 #ifndef PROTO_RESP_ENCODE_H
 #define PROTO_RESP_ENCODE_H
 
@@ -30,6 +30,46 @@ resp_encode(struct buffer *b, const struct slice *words, size_t count)
 	resp_encode_count(b, count);
 	for (size_t i = 0; i < count; i++)
 		resp_encode_word(b, words[i]);
+}
+
+static inline size_t
+resp_head_size(size_t n)
+{
+	size_t size = sizeof("$0\r\n") - 1;
+
+	for (; n >= 10; n /= 10)
+		size++;
+	return size;
+}
+
+/* The bytes that write_words needs for a command of the N WORDS. */
+static inline size_t
+words_size(const struct slice *words, unsigned n)
+{
+	size_t size = resp_head_size(n);
+
+	for (unsigned i = 0; i < n; i++)
+		size += resp_head_size(words[i].len) + words[i].len + 2;
+	return size;
+}
+
+/* The writers of numbers may touch bytes behind their end, so heads are copied. */
+static inline char *
+resp_copy_head(char *p, char type, size_t n)
+{
+	char head[RESP_HEAD_MAX];
+
+	return mempcpy(p, head, (size_t)(resp_write_head(head, type, n) - head));
+}
+
+static inline void
+write_words(char *p, const struct slice *words, unsigned n)
+{
+	p = resp_copy_head(p, '*', n);
+	for (unsigned i = 0; i < n; i++) {
+		p = resp_write_raw(resp_copy_head(p, '$', words[i].len), words[i]);
+		p = resp_write_raw(p, SLICE_LITERAL("\r\n"));
+	}
 }
 
 #endif

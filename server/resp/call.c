@@ -1,8 +1,10 @@
 /* server/resp/call.c: see call.h. */
 #include "server/resp/call.h"
 
-#include "cluster/key_encode.h"
+#include "server/command/outcome.h"
+#include "server/core/protocol.h"
 #include "server/core/worker.h"
+#include "server/resp/plan/plan.h"
 
 /* Loops over arguments report no progress, so a command with MANY_ARGUMENTS states the CPU time
  * that they can need (server/core/busy.h). */
@@ -89,6 +91,29 @@ resp_call_fini(struct resp_call *call)
 	call->cmd->resp.call = NULL;
 	if (unlikely(call->memory != NULL))
 		release_arguments(call);
+}
+
+bool
+stored_call_init(struct stored_call *s, struct conn *c, struct slice bytes)
+{
+	struct parse_error error;
+
+	if (bytes.len > 0 && protocol_of(c)->parse(c, bytes, &s->cmd, &error) == PARSE_COMMAND &&
+	    s->cmd.op >= RESP_OP_FIRST)
+		return resp_call_init(&s->call, c, &s->cmd, &s->key);
+	if (bytes.len > 0 && c->session == NULL) /* other steps of the command may still run */
+		resp_reply_interrupted(c, &(struct outcome){.kind = OUTCOME_NO_MEMORY});
+	else
+		resp_error(c, "ERR the command of this transaction cannot be parsed here");
+	return false;
+}
+
+bool
+has_whole_pairs(const struct resp_call *call)
+{
+	const struct resp_row *row = call->row;
+
+	return row->last != -1 || (call->argc - (uint32_t)row->first) % (uint32_t)row->step == 0;
 }
 
 void

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "cluster/key_encode.h"
 #include "proto/resp/keys.h"
 #include "proto/resp/parse.h"
 #include "proto/resp/table.h"
@@ -55,6 +56,16 @@ void resp_call_fini(struct resp_call *call);
 bool resp_call_init_hashed(
     struct resp_call *call, struct conn *c, struct command *cmd, struct store_key *key);
 
+/* A command that was parsed from stored bytes. It must not move. */
+struct stored_call {
+	struct resp_call call;
+	struct command cmd;
+	struct store_key key;
+};
+
+/* Parses BYTES for C. False after an error reply; otherwise resp_call_fini must follow. */
+bool stored_call_init(struct stored_call *s, struct conn *c, struct slice bytes);
+
 /* The number of keys, or of channels with RESP_CHANNELS. */
 static inline uint32_t
 resp_key_count(const struct resp_call *call)
@@ -67,6 +78,31 @@ static inline uint32_t
 resp_key_index(const struct resp_call *call, uint32_t i)
 {
 	return resp_keys_index(call->row, call->keys, i);
+}
+
+/* keys/gathered.c: the database of the second key of CALL. It is DB, that of the first, unless MOVE
+ * or COPY specifies another valid one. */
+unsigned resp_gathered_target_db(const struct resp_call *call, unsigned db);
+
+/* Whether every key of CALL has its value, as MSET requires. */
+bool has_whole_pairs(const struct resp_call *call);
+
+/* How many stored keys CALL uses: MOVE has one more than it has key arguments. */
+static inline uint32_t
+stored_key_count(const struct resp_call *call)
+{
+	return call->cmd->op == OP_RESP_MOVE ? 2 : resp_key_count(call);
+}
+
+/* The stored name of key I, which may lie in NAME, if CALL runs in the database DB. */
+static inline struct slice
+stored_key_name(const struct resp_call *call, unsigned db, uint32_t i, char name[STORE_KEY_MAX])
+{
+	if (unlikely(call->row->flags & RESP_NAMES_DB) && i == 1) {
+		db = resp_gathered_target_db(call, db);
+		i = call->cmd->op == OP_RESP_MOVE ? 0 : 1;
+	}
+	return key_encode(name, db, call->argv[resp_key_index(call, i)]);
 }
 
 /* Whether CALL runs as a program (program.h). It need not have keys. */

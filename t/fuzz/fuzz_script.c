@@ -3,8 +3,8 @@
  * The first line is a pattern and a format of `struct`, and the rest is their data. The whole input is
  * also a script, a reply, and MessagePack. The server must answer, and leave no memory behind.
  */
+#include "proto/resp/encode.h"
 #include "proto/resp/take.h"
-#include "server/resp/plan/several.h"
 #include "server/resp/resp.h"
 #include "server/resp/script/cache.h"
 #include "t/lib/machine.h"

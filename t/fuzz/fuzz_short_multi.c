@@ -7,7 +7,7 @@
 
 #include "base/buffer.h"
 #include "base/log.h"
-#include "server/resp/plan/several.h"
+#include "proto/resp/encode.h"
 #include "server/resp/resp.h"
 #include "server/resp/short_multi/impl.h"
 #include "t/lib/nodes.h"

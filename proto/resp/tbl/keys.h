@@ -45,7 +45,7 @@ RESP(TYPE, "type", GENERIC, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, type,
 RESP(UNLINK, "unlink", GENERIC, -2, 1, -1, 1, CMD_WRITE | RESP_FAST, WRITE, DELETE, del,
     "key [key ...]", "The same as DEL.")
 
-/* See server/resp/plan/gathered.h. */
+/* See server/resp/keys/gathered.h. */
 RESP(COPY, "copy", GENERIC, -3, 1, 2, 1, CMD_WRITE | RESP_NAMES_DB, READ_WRITE, SET, gathered,
     "source destination [DB database] [REPLACE]", "Copies a value and its expiry to another key.")
 RESP(MOVE, "move", GENERIC, 3, 1, 1, 1, CMD_WRITE | RESP_NAMES_DB | RESP_FAST, READ_WRITE, SET, gathered,

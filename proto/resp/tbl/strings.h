@@ -44,7 +44,7 @@ RESP(STRLEN, "strlen", STRING, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, st
 RESP(SUBSTR, "substr", STRING, 4, 1, 1, 1, CMD_READ, READ, GET_HIT, getrange,
     "key start end", "The same as GETRANGE.")
 
-/* See server/resp/plan/gathered.h. */
+/* See server/resp/keys/gathered.h. */
 RESP(LCS, "lcs", STRING, -3, 1, 2, 1, CMD_READ, READ, OTHER, gathered,
     "key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]",
     "Returns the longest common subsequence of two values.")

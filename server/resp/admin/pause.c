@@ -21,7 +21,6 @@
 #include "server/resp/admin/tools.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan/multi.h"
-#include "server/resp/plan/several.h"
 #include "server/resp/script/script.h"
 #include "server/resp/slots/redirect.h"
 #include "server/txn/txn.h"

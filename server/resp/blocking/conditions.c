@@ -6,7 +6,6 @@
 #include "proto/resp/take.h"
 #include "server/core/worker.h"
 #include "server/resp/blocking.h"
-#include "server/resp/plan/several.h"
 #include "server/resp/types/list/pop.h"
 #include "server/resp/types/stream/read.h"
 

@@ -3,7 +3,6 @@
 
 #include "server/core/compat.h"
 #include "server/resp/impl.h"
-#include "server/resp/plan/gathered.h"
 #include "server/settings/settings.h"
 
 const char *

@@ -2,7 +2,6 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/plan/ahead.c server/resp/plan/ahead.h \
 	server/resp/plan/exec.c \
 	server/resp/plan/gather.c \
-	server/resp/plan/gathered.c server/resp/plan/gathered.h \
 	server/resp/plan/lone_plan.c \
 	server/resp/plan/mget.c \
 	server/resp/plan/multi.c server/resp/plan/multi.h \

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/resp/encode.h"
 #include "proto/resp/write.h"
 #include "server/command/await.h"
 #include "server/command/command.h"

@@ -14,6 +14,7 @@
 
 #include "base/long_copy.h"
 #include "base/progress.h"
+#include "proto/resp/encode.h"
 #include "proto/resp/write.h"
 #include "server/command/command.h"
 #include "server/command/delivery.h"

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/resp/encode.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/several.h"
 #include "server/resp/plan/split_write.h"

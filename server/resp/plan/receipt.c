@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "base/monotonic.h"
+#include "proto/resp/encode.h"
 #include "proto/resp/take.h"
 #include "server/core/dismiss.h"
 #include "server/core/durable.h"

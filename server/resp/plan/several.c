@@ -32,23 +32,6 @@
 #include "server/resp/tally.h"
 #include "server/resp/types/list/at_once.h"
 
-/* ---------------------------------------------------------------- commands and their keys */
-
-bool
-stored_call_init(struct stored_call *s, struct conn *c, struct slice bytes)
-{
-	struct parse_error error;
-
-	if (bytes.len > 0 && protocol_of(c)->parse(c, bytes, &s->cmd, &error) == PARSE_COMMAND &&
-	    s->cmd.op >= RESP_OP_FIRST)
-		return resp_call_init(&s->call, c, &s->cmd, &s->key);
-	if (bytes.len > 0 && c->session == NULL) /* other steps of the command may still run */
-		resp_reply_interrupted(c, &(struct outcome){.kind = OUTCOME_NO_MEMORY});
-	else
-		resp_error(c, "ERR the command of this transaction cannot be parsed here");
-	return false;
-}
-
 void
 report_suspend(struct conn *c)
 {
@@ -63,53 +46,6 @@ report_resume(struct conn *c, struct conn_report *report)
 {
 	c->session->is_amid_reply = false;
 	report_begin(c, report);
-}
-
-bool
-has_whole_pairs(const struct resp_call *call)
-{
-	const struct resp_row *row = call->row;
-
-	return row->last != -1 || (call->argc - (uint32_t)row->first) % (uint32_t)row->step == 0;
-}
-
-static size_t
-head_size(size_t n)
-{
-	size_t size = sizeof("$0\r\n") - 1;
-
-	for (; n >= 10; n /= 10)
-		size++;
-	return size;
-}
-
-size_t
-words_size(const struct slice *words, unsigned n)
-{
-	size_t size = head_size(n);
-
-	for (unsigned i = 0; i < n; i++)
-		size += head_size(words[i].len) + words[i].len + 2;
-	return size;
-}
-
-/* The writers of numbers may touch bytes behind their end, so heads are copied. */
-static char *
-write_head(char *p, char type, size_t n)
-{
-	char head[RESP_HEAD_MAX];
-
-	return mempcpy(p, head, (size_t)(resp_write_head(head, type, n) - head));
-}
-
-void
-write_words(char *p, const struct slice *words, unsigned n)
-{
-	p = write_head(p, '*', n);
-	for (unsigned i = 0; i < n; i++) {
-		p = resp_write_raw(write_head(p, '$', words[i].len), words[i]);
-		p = resp_write_raw(p, SLICE_LITERAL("\r\n"));
-	}
 }
 
 /* ---------------------------------------------------------------- at once */

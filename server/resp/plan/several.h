@@ -7,22 +7,11 @@
 #include <stdint.h>
 
 #include "base/buffer.h"
-#include "cluster/key_encode.h"
 #include "server/core/report.h"
 #include "server/resp/call.h"
-#include "server/resp/plan/gathered.h"
+#include "server/resp/keys/gathered.h"
 
 /* ---------------------------------------------------------------- several.c */
-
-/* A command that was parsed from stored bytes. It must not move. */
-struct stored_call {
-	struct resp_call call;
-	struct command cmd;
-	struct store_key key;
-};
-
-/* Parses BYTES for C. False after an error reply; otherwise resp_call_fini must follow. */
-bool stored_call_init(struct stored_call *s, struct conn *c, struct slice bytes);
 
 /* Between these two, the report of C may execute commands as if there was no report. If one begins a
  * report of its own, or closes C, the caller must look at C before it calls the second. */
@@ -53,31 +42,6 @@ bool can_tear(const struct resp_call *call);
 
 /* Whether CALL changes at most one of its keys, as BLPOP does. */
 bool writes_one_key(const struct resp_call *call);
-
-/* Whether every key of CALL has its value, as MSET requires. */
-bool has_whole_pairs(const struct resp_call *call);
-
-/* How many stored keys CALL uses: MOVE has one more than it has key arguments. */
-static inline uint32_t
-stored_key_count(const struct resp_call *call)
-{
-	return call->cmd->op == OP_RESP_MOVE ? 2 : resp_key_count(call);
-}
-
-/* The stored name of key I, which may lie in NAME, if CALL runs in the database DB. */
-static inline struct slice
-stored_key_name(const struct resp_call *call, unsigned db, uint32_t i, char name[STORE_KEY_MAX])
-{
-	if (unlikely(call->row->flags & RESP_NAMES_DB) && i == 1) {
-		db = resp_gathered_target_db(call, db);
-		i = call->cmd->op == OP_RESP_MOVE ? 0 : 1;
-	}
-	return key_encode(name, db, call->argv[resp_key_index(call, i)]);
-}
-
-/* Bytes of a command of the N WORDS, which write_words writes at P. */
-size_t words_size(const struct slice *words, unsigned n);
-void write_words(char *p, const struct slice *words, unsigned n);
 
 /* ---------------------------------------------------------------- exec.c */
 

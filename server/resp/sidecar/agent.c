@@ -21,7 +21,6 @@
 #include "server/push/subscriber.h"
 #include "server/resp/acl/acl.h"
 #include "server/resp/impl.h"
-#include "server/resp/plan/several.h"
 #include "server/resp/sidecar/sidecar.h"
 
 #define AGENTS_MAX 32768u /* of one link */

@@ -1,5 +1,6 @@
 /* server/resp/strings/get.c: GET and MGET. */
 #include "base/key_name.h"
+#include "proto/resp/encode.h"
 #include "proto/resp/write.h"
 #include "server/core/conn.h"
 #include "server/exec/count.h"
@@ -7,7 +8,6 @@
 #include "server/push/notify.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
-#include "server/resp/plan/several.h"
 #include "server/resp/reply.h"
 
 /* The most bytes that one MGET copies into its reply. Large values are pinned, and do not count.

@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "server/core/worker.h"
 #include "server/resp/call.h"
-#include "server/resp/plan/gathered.h"
+#include "server/resp/keys/gathered.h"
 #include "server/resp/reply.h"
 
 #define NO_MEMORY "ERR Insufficient memory, failed allocating transient memory for LCS"

@@ -9,7 +9,7 @@
 
 #include "base/buffer.h"
 #include "server/push/notify.h"
-#include "server/resp/plan/gathered.h"
+#include "server/resp/keys/gathered.h"
 #include "server/resp/program.h"
 #include "slab/structure.h"
 

@@ -1,4 +1,4 @@
-/* server/resp/plan/gathered.h: commands whose keys depend on each other, such as RENAME.
+/* server/resp/keys/gathered.h: commands whose keys depend on each other, such as RENAME.
  *
  * The caller locks the keys and reads them at their primaries. A function of this file then decides
  * on these snapshots, without touching the store, and the caller applies the changes. So the same
@@ -7,8 +7,8 @@
  * A structure is read and put in pieces. The caller repeats all of this for each piece, and the target
  * changes with the last one. If the source is evicted meanwhile, the command finds no source.
  */
-#ifndef SERVER_RESP_PLAN_GATHERED_H
-#define SERVER_RESP_PLAN_GATHERED_H
+#ifndef SERVER_RESP_KEYS_GATHERED_H
+#define SERVER_RESP_KEYS_GATHERED_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -67,10 +67,6 @@ struct resp_item {
 typedef void resp_gathered(const struct resp_call *call, struct resp_item *items, size_t n);
 resp_gathered resp_gathered_rename, resp_gathered_renamenx, resp_gathered_copy, resp_gathered_move,
     resp_gathered_lcs, resp_gathered_msetnx;
-
-/* The database of the second key of CALL. It is DB, that of the first, unless MOVE or COPY
- * specifies another valid one. */
-unsigned resp_gathered_target_db(const struct resp_call *call, unsigned db);
 
 /* Reads ITEM at its primary. With WITH_VALUE, item->value points to *COPY, which the caller frees.
  * False if memory is out. */

@@ -1,5 +1,5 @@
-/* server/resp/plan/gathered.c: see gathered.h. LCS is in lcs.c. */
-#include "server/resp/plan/gathered.h"
+/* server/resp/keys/gathered.c: see gathered.h. LCS is in lcs.c. */
+#include "server/resp/keys/gathered.h"
 
 #include <stdlib.h>
 
