@@ -154,12 +154,7 @@ void resp_execute(const struct resp_call *call);
 /* Only executes CALL. */
 void resp_execute_quietly(const struct resp_call *call);
 
-/* ---------------------------------------------------------------- several.c */
-
 /* Whether CALL has several keys, is WATCH, or is a read that follows a WATCH in a cluster. */
 bool resp_needs_locks(const struct resp_call *call);
-
-/* Routes and executes such a CALL, which is authorized. */
-void resp_run_several(const struct resp_call *call);
 
 #endif

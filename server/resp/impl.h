@@ -58,6 +58,9 @@ void resp_pace(struct conn *c, uint64_t effort);
 bool resp_run(struct conn *c, const struct command_call *call);
 extern exec_function *const resp_executors[RESP_OP_END];
 
+/* The handler of CONN_REPORT: report_step, after convoys have taken their followers from INPUT. */
+bool resp_report_step(struct conn *c, struct slice *input);
+
 /* Replies with an error in place of CALL, which is neither executed nor queued. Returns false. */
 bool resp_refuse(const struct resp_call *call, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

@@ -4,13 +4,9 @@
 #include "server/command/await.h"
 #include "server/command/command.h"
 #include "server/command/outcome.h"
-#include "server/core/finish.h"
 #include "server/core/report.h"
 #include "server/resp/call.h"
-#include "server/resp/convoy/write_convoy.h"
-#include "server/resp/plan/ahead.h"
 #include "server/resp/pubsub.h"
-#include "server/resp/script/script.h"
 
 /* Returns a slot that marks the end of the output. NULL if memory is out, which closes C. */
 static struct segment *
@@ -67,30 +63,13 @@ resp_run_muted(struct conn *c, const struct command_call *call,
 	return accepted;
 }
 
-static bool
-step_muted(struct conn *c, struct slice *input)
+bool
+resp_step_muted(struct conn *c, struct slice *input)
 {
 	struct segment *mark = mute_begin(c);
 	const bool more = report_step(c, input);
 
 	mute_end(c, mark);
-	return more;
-}
-
-bool
-resp_report_step(struct conn *c, struct slice *input)
-{
-	bool more;
-
-	if (unlikely(c->out.broken) && conn_report_owes(c))
-		return true; /* it goes on when the driver has dropped the output */
-	script_take_followers(c, input);
-	if (unlikely(c->worker->holds_writes))
-		write_convoy_lend_input(c, input);
-	if (c->protocol != PROTOCOL_RESP || c->session == NULL)
-		return report_step(c, input);
-	more = c->session->mutes & RESP_MUTES_THIS ? step_muted(c, input) : report_step(c, input);
-	ahead_after_step(c);
 	return more;
 }
 

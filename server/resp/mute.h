@@ -21,7 +21,7 @@ enum { RESP_MUTES_ALL = 1, RESP_MUTES_NEXT = 2, RESP_MUTES_THIS = 4 };
 bool resp_run_muted(struct conn *c, const struct command_call *call,
     bool (*run)(struct conn *c, const struct command_call *call));
 
-/* The handler of CONN_REPORT: report_step, which mutes the report of a muted command. */
-bool resp_report_step(struct conn *c, struct slice *input);
+/* report_step for the report of a muted command. */
+bool resp_step_muted(struct conn *c, struct slice *input);
 
 #endif

@@ -23,7 +23,6 @@
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
-#include "server/resp/mute.h"
 #include "server/resp/plan/ahead.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/receipt.h"

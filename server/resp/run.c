@@ -1,7 +1,7 @@
-/* server/resp/run.c: takes a Redis command to the steps of server/command.
+/* server/resp/run.c: checks a Redis command, and chooses its path. doc/dev/paths.md lists the paths.
  *
- *	authorize --> redirect --> session.divert --+--> command_dispatch     no key, or one
- *	              (MOVED)      (MULTI)          '--> resp_run_several     more keys
+ *	authorize --> redirect --> session.divert --> route --+--> command_dispatch   no key, or one
+ *	              (MOVED)      (MULTI)                    '--> run_several        more keys
  */
 #include <ctype.h>
 #include <stdarg.h>
@@ -12,6 +12,7 @@
 #include "server/command/await.h"
 #include "server/command/routes.h"
 #include "server/core/compat.h"
+#include "server/core/finish.h"
 #include "server/core/logins.h"
 #include "server/forward/order.h"
 #include "server/resp/admin/admin.h"
@@ -21,7 +22,9 @@
 #include "server/resp/impl.h"
 #include "server/resp/keys/databases.h"
 #include "server/resp/mute.h"
+#include "server/resp/plan/ahead.h"
 #include "server/resp/plan/multi.h"
+#include "server/resp/plan/plan.h"
 #include "server/resp/plan/several.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/script/script.h"
@@ -279,6 +282,75 @@ admit_special(const struct resp_call *call)
 	return is_admitted;
 }
 
+/* ---------------------------------------------------------------- several keys */
+
+/* A replica may lack a write from before the WATCH, and EXEC would not notice that the client has
+ * read a stale value. So such reads run as plans, which ask only primaries. */
+static bool
+reads_under_watch(const struct resp_call *call)
+{
+	return unlikely(call->session->multi != NULL) && call->conn->worker->cluster != NULL &&
+	    !(call->row->flags & CMD_WRITE);
+}
+
+/* Only a transaction asks the item source for keys other than a command's first. */
+static bool
+goes_one_by_one(const struct resp_call *call)
+{
+	return call->cmd->op == OP_RESP_MGET && call->conn->worker->server->source == NULL &&
+	    !reads_under_watch(call) &&
+	    (resp_key_count(call) > PLAN_WHOLE_MAX || !is_one_group(call, resp_db(call->conn)));
+}
+
+static bool
+goes_in_portions(const struct resp_call *call)
+{
+	return resp_key_count(call) > PORTION_KEYS && call->cmd->op != OP_RESP_MGET &&
+	    !is_gathered(call->cmd->op) && !(call->row->flags & RESP_PROGRAM);
+}
+
+static void
+run_whole(const struct resp_call *call)
+{
+	if (unlikely(call->conn->worker->holds_writes) && write_convoy_lead(call))
+		return;
+	if (call->row->group == RESP_GROUP_SCRIPTING)
+		script_run(call);
+	else
+		run_as_plan(call);
+}
+
+bool
+resp_needs_locks(const struct resp_call *call)
+{
+	if (resp_is_program(call))
+		return true;
+	return call->key != NULL &&
+	    (call->cmd->op == OP_RESP_WATCH || stored_key_count(call) > 1 ||
+		reads_under_watch(call));
+}
+
+static void
+run_several(const struct resp_call *call)
+{
+	if (call->conn->inner)
+		call->conn->not_owner = true; /* peers send these as transactions */
+	else if (call->cmd->op == OP_RESP_WATCH)
+		resp_execute(call);
+	else if (!has_whole_pairs(call))
+		resp_arity_error(call);
+	else if (run_at_once(call))
+		return;
+	else if (goes_one_by_one(call))
+		mget_one_by_one(call);
+	else if (goes_in_portions(call))
+		run_in_portions(call);
+	else if (resp_key_count(call) > PLAN_KEYS_MAX)
+		resp_error(call->conn, "ERR a transaction can have at most %u keys", PLAN_KEYS_MAX);
+	else
+		run_whole(call);
+}
+
 /* ---------------------------------------------------------------- running */
 
 static bool
@@ -332,7 +404,7 @@ is_taken_by_tracking(const struct resp_call *call)
 	tracking_note(call, resp_db(call->conn));
 	if (!tracking_needs_plan(call) || (call->row->flags & RESP_BLOCKING) || is_long(call))
 		return false;
-	resp_run_several(call);
+	run_several(call);
 	return true;
 }
 
@@ -351,7 +423,7 @@ route(const struct resp_call *call, const struct command_call *steps)
 	if (unlikely(call->row->flags & RESP_BLOCKING) && run_blocking(call))
 		return true;
 	if (unlikely(resp_needs_locks(call)))
-		resp_run_several(call);
+		run_several(call);
 	else if (is_long(call))
 		return run_long(call);
 	else if (unlikely(call->conn->worker->holds_writes) && write_convoy_run(call))
@@ -479,4 +551,24 @@ resp_run(struct conn *c, const struct command_call *call)
 	if (unlikely(c->session->tracker != NULL))
 		return tracking_run(c, call, run_or_mute);
 	return run_or_mute(c, call);
+}
+
+bool
+resp_report_step(struct conn *c, struct slice *input)
+{
+	bool more;
+
+	if (unlikely(c->out.broken) && conn_report_owes(c))
+		return true; /* it goes on when the driver has dropped the output */
+	script_take_followers(c, input);
+	if (unlikely(c->worker->holds_writes))
+		write_convoy_lend_input(c, input);
+	if (c->protocol != PROTOCOL_RESP || c->session == NULL)
+		return report_step(c, input);
+	if (c->session->mutes & RESP_MUTES_THIS)
+		more = resp_step_muted(c, input);
+	else
+		more = report_step(c, input);
+	ahead_after_step(c);
+	return more;
 }

@@ -69,6 +69,10 @@ BYPASSES = [
      "channel_send|channel_receive", "ringctl/session.h"),
     (("server/",), "capture_group|journal_current_group", "items/group.h"),
 ]
+# These parts of server/resp implement commands, and do not know on which path those run. slices.c starts a plan for a long command.
+COMMANDS = tuple(f"server/resp/{part}/" for part in ("strings", "keys", "bits", "hll", "types"))
+PATHS = ("server/resp/plan/", "server/resp/convoy/")
+STARTS_PLANS = "server/resp/types/slices.c"
 # On a standalone server, this list has no requests. A request's own connection, as in f->conn, is in a cluster.
 WALKS_REQUESTS = re.compile(r"LIST_(FIRST|FOREACH)\((\w+, )?&\w+->forwards\b")
 INCLUDE = re.compile(r'\s*#\s*include\s+(["<])([^">]+)[">]')
@@ -130,6 +134,8 @@ for path in house.files(house.CODE, {".c", ".h"}):
             house.find(path, number, f"{own} must not use {name}")
         if is_neutral and re.fullmatch(FRONT_END, name):
             house.find(path, number, f'"{name}" belongs to one protocol')
+        if str(path).startswith(COMMANDS) and name.startswith(PATHS) and str(path) != STARTS_PLANS:
+            house.find(path, number, f'a command must not know its path ("{name}")')
         if name == "server/warm/warm.h" and own == "server" and layer_of(path.parts) in ("forward", "txn", "resp"):
             house.find(path, number, f'"{name}" bypasses server/command/fetch.h')
     for number, line in house.code_lines(path) if is_neutral else ():

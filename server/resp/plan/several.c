@@ -1,34 +1,24 @@
-/* server/resp/plan/several.c: chooses how a command with several keys is run.
- *
- *	at once       all keys are this node's, and can be locked without waiting
- *	one by one    MGET, unless its keys are one group or on a standalone server (mget.c)
- *	in portions   DEL, UNLINK, MSET, EXISTS and TOUCH with very many keys (portions.c)
- *	in a convoy   scripts (script/convoy.c), and writes that wait for a sync (write_convoy.h)
- *	as a plan     all others (plan.h). EXISTS and TOUCH lock each primary on its own.
- */
+/* server/resp/plan/several.c: runs a command with several keys at once, if they are all this node's
+ * and can be locked without waiting. That takes no plan and no message. */
 #include "server/resp/plan/several.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
 
 #include "items/group.h"
-#include "proto/resp/write.h"
 #include "server/command/await.h"
 #include "server/command/gate.h"
 #include "server/command/needs_value.h"
 #include "server/command/routes.h"
 #include "server/core/durable.h"
 #include "server/core/outq_edit.h"
-#include "server/core/protocol.h"
 #include "server/core/report.h"
 #include "server/link/cluster.h"
 #include "server/push/notify.h"
 #include "server/replicate/wait.h"
-#include "server/resp/convoy/write_convoy.h"
 #include "server/resp/item.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/program.h"
-#include "server/resp/script/script.h"
 #include "server/resp/tally.h"
 #include "server/resp/types/list/at_once.h"
 
@@ -276,10 +266,9 @@ run_at_once(const struct resp_call *call)
 	return ran;
 }
 
-/* ---------------------------------------------------------------- the choice */
+/* ---------------------------------------------------------------- hash tags */
 
-/* Whether the keys of CALL have one point on the ring, so that they always have one primary. */
-static bool
+bool
 is_one_group(const struct resp_call *call, unsigned db)
 {
 	const struct cluster_worker *cw = call->conn->worker->cluster;
@@ -349,71 +338,4 @@ writes_one_key(const struct resp_call *call)
 	default:
 		return false;
 	}
-}
-
-/* A replica may lack a write from before the WATCH, and EXEC would not notice that the client has
- * read a stale value. So such reads run as plans, which ask only primaries. */
-static bool
-reads_under_watch(const struct resp_call *call)
-{
-	return unlikely(call->session->multi != NULL) && call->conn->worker->cluster != NULL &&
-	    !(call->row->flags & CMD_WRITE);
-}
-
-/* Only a transaction asks the item source for keys other than a command's first. */
-static bool
-goes_one_by_one(const struct resp_call *call)
-{
-	return call->cmd->op == OP_RESP_MGET && call->conn->worker->server->source == NULL &&
-	    !reads_under_watch(call) &&
-	    (resp_key_count(call) > PLAN_WHOLE_MAX || !is_one_group(call, resp_db(call->conn)));
-}
-
-static bool
-goes_in_portions(const struct resp_call *call)
-{
-	return resp_key_count(call) > PORTION_KEYS && call->cmd->op != OP_RESP_MGET &&
-	    !is_gathered(call->cmd->op) && !(call->row->flags & RESP_PROGRAM);
-}
-
-static void
-run_whole(const struct resp_call *call)
-{
-	if (unlikely(call->conn->worker->holds_writes) && write_convoy_lead(call))
-		return;
-	if (call->row->group == RESP_GROUP_SCRIPTING)
-		script_run(call);
-	else
-		run_as_plan(call);
-}
-
-bool
-resp_needs_locks(const struct resp_call *call)
-{
-	if (resp_is_program(call))
-		return true;
-	return call->key != NULL &&
-	    (call->cmd->op == OP_RESP_WATCH || stored_key_count(call) > 1 ||
-		reads_under_watch(call));
-}
-
-void
-resp_run_several(const struct resp_call *call)
-{
-	if (call->conn->inner)
-		call->conn->not_owner = true; /* peers send these as transactions */
-	else if (call->cmd->op == OP_RESP_WATCH)
-		resp_execute(call);
-	else if (!has_whole_pairs(call))
-		resp_arity_error(call);
-	else if (run_at_once(call))
-		return;
-	else if (goes_one_by_one(call))
-		mget_one_by_one(call);
-	else if (goes_in_portions(call))
-		run_in_portions(call);
-	else if (resp_key_count(call) > PLAN_KEYS_MAX)
-		resp_error(call->conn, "ERR a transaction can have at most %u keys", PLAN_KEYS_MAX);
-	else
-		run_whole(call);
 }

@@ -33,6 +33,9 @@ void run_as_plan(const struct resp_call *call);
 /* The same for a read with a long reply. It first waits for room in the budget of txn/budget.h. */
 void run_long_read(const struct resp_call *call);
 
+/* Whether the keys of CALL have one point on the ring, so that they always have one primary. */
+bool is_one_group(const struct resp_call *call, unsigned db);
+
 /* Whether CALL, in the database DB of a cluster that confirms writes, moves data between keys that are replicated
  * separately. A failover could keep only the removal, unless the addition is confirmed first. */
 bool moves_between_groups(const struct resp_call *call, unsigned db);
