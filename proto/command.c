@@ -10,7 +10,7 @@ const struct command_info command_infos[RESP_OP_END] = {
 	[OP_##symbol] = {#symbol, name, arguments, help, flags, SURFACE_##surface},
 #include "proto/tbl/commands.h"
 #define RESP(symbol, name, group, arity, first, last, step, flags, needs, latency, executor,       \
-    arguments, help)                                                                               \
+    effect, key_flags, traits, arguments, help)                                                    \
 	[OP_RESP_##symbol] = {                                                                     \
 	    #symbol, name, arguments, help, RESP_COMMAND_FLAGS(first, flags), SURFACE_RESP},
 #include "proto/resp/tbl/commands.h"

@@ -6,11 +6,26 @@
 
 #include "base/assert.h"
 
+/* The column key_flags, in Redis' order. Its second byte is for the keys after the first. */
+enum { RO = 1, RW = 2, OW = 4, RM = 8, ACCESS = 16, UPDATE = 32, INSERT = 64, DELETE = 128 };
+#define THEN(flags) ((flags) << 8)
+
+#define RESP(symbol, name, group, arity, first, last, step, flags, needs, latency, executor,       \
+    effect, key_flags, ...)                                                                        \
+	static_assert(!((flags)&CMD_WRITE) == !(effect),                                           \
+	    name ": a write must state its effect, and only a write");                             \
+	static_assert(!(RESP_COMMAND_FLAGS(first, flags) & CMD_KEY) == !(key_flags),               \
+	    name ": a command has key_flags if it has keys");                                      \
+	static_assert(!((key_flags)&ACCESS) || !((key_flags)&DELETE) ||                            \
+		((effect) & (RESP_POPS | RESP_MOVES)),                                             \
+	    name ": a command that reads what it deletes is a pop or a move");
+#include "proto/resp/tbl/commands.h"
+
 const struct resp_row resp_rows[RESP_OP_END - OP_RESP_INVALID] = {
 #define RESP(symbol, name, group, arity, first, last, step, flags, needs, latency, executor,       \
-    arguments, help)                                                                               \
-	{name, arguments, help, (flags) | RESP_COMMAND_FLAGS(first, flags), arity, last, first,    \
-	    step, RESP_GROUP_##group},
+    effect, key_flags, traits, arguments, help)                                                    \
+	{name, arguments, help, (flags) | RESP_COMMAND_FLAGS(first, flags), traits, key_flags,     \
+	    effect, arity, last, first, step, RESP_GROUP_##group},
 #include "proto/resp/tbl/commands.h"
 };
 
@@ -111,44 +126,4 @@ void
 resp_add_name(unsigned op, const char *name)
 {
 	index_row(op, RESP_OP_NONE, name);
-}
-
-bool
-resp_adds_data(unsigned op)
-{
-	static const bool adds_nothing[RESP_OP_END] = {
-#define ONE(symbol) [OP_RESP_##symbol] = true,
-	    /* clang-format off */
-	    ONE(DELIFEQ)
-	    ONE(DEL) ONE(UNLINK) ONE(GETDEL) ONE(GETEX) ONE(EXPIRE) ONE(EXPIREAT) ONE(PEXPIRE)
-	    ONE(PEXPIREAT) ONE(PERSIST) ONE(MOVE) ONE(RENAME) ONE(RENAMENX) ONE(FLUSHDB)
-	    ONE(FLUSHALL) ONE(FLUSH_PREFIX) ONE(SWAPDB) ONE(HDEL) ONE(SPOP) ONE(SREM) ONE(SMOVE)
-	    ONE(LPOP) ONE(RPOP) ONE(LREM) ONE(LTRIM) ONE(LMOVE) ONE(LMPOP) ONE(RPOPLPUSH) ONE(BLMOVE)
-	    ONE(BLMPOP) ONE(BLPOP) ONE(BRPOP) ONE(BRPOPLPUSH) ONE(LDROP) ONE(RDROP) ONE(ZMPOP)
-	    ONE(BZMPOP) ONE(BZPOPMAX) ONE(BZPOPMIN) ONE(ZPOPMAX) ONE(ZPOPMIN) ONE(ZREM)
-	    ONE(ZREMRANGEBYLEX) ONE(ZREMRANGEBYRANK) ONE(ZREMRANGEBYSCORE) ONE(XACK) ONE(XAUTOCLAIM)
-	    ONE(XCLAIM) ONE(XDEL) ONE(XGROUP_DELCONSUMER) ONE(XGROUP_DESTROY) ONE(XGROUP_SETID)
-	    ONE(XREADGROUP) ONE(XSETID) ONE(XTRIM) ONE(EVAL) ONE(EVALSHA)
-	    ONE(HGETDEL) ONE(HPERSIST)
-	/* clang-format on */
-#undef ONE
-	};
-
-	return (resp_row(op)->flags & CMD_WRITE) && !adds_nothing[op];
-}
-
-bool
-resp_tidies(unsigned op)
-{
-	static const bool tidies[RESP_OP_END] = {
-#define ONE(symbol) [OP_RESP_##symbol] = true,
-	    /* clang-format off */
-	    ONE(DEL) ONE(UNLINK) ONE(GETEX) ONE(EXPIRE) ONE(EXPIREAT) ONE(PEXPIRE) ONE(PEXPIREAT)
-	    ONE(PERSIST) ONE(LTRIM) ONE(XTRIM) ONE(ZREMRANGEBYLEX) ONE(ZREMRANGEBYRANK)
-	    ONE(ZREMRANGEBYSCORE)
-	/* clang-format on */
-#undef ONE
-	};
-
-	return tidies[op];
 }

@@ -30,6 +30,53 @@ enum resp_flag {
 	RESP_INTERNAL = 1u << 30,   /* only programs issue it; to clients it is unknown */
 };
 
+/* What a write does to the data. A list move both pops and moves. */
+enum resp_effect {
+	/* It can leave more data than there was, so a full node refuses it (server/command/room.h). */
+	RESP_ADDS = 1u << 0,
+	/* It removes data, acknowledges it, or changes an expiry. A full node accepts it. */
+	RESP_REMOVES = 1u << 1,
+	/* Its reply has what it removes, so that reply is never dropped (server/command/delivery.h).
+	 * Any script that may write counts as a pop. */
+	RESP_POPS = 1u << 2,
+	/* It takes data from its first key to its second. A durable cluster confirms the addition
+	 * before the removal. */
+	RESP_MOVES = 1u << 3,
+};
+
+enum resp_trait {
+	/* Its function decides on snapshots of all its keys: server/resp/keys/gathered.h. */
+	TRAIT_GATHERED = 1u << 0,
+	/* A program that server/resp/types/list/at_once.c can execute without a transaction. */
+	TRAIT_ONE_TURN = 1u << 1,
+	/* A script may call it, although it is about the server, the connection or scripts. */
+	TRAIT_FOR_SCRIPTS = 1u << 2,
+	/* It changes at most one of its keys, as BLPOP does, so a failover cannot keep half of it. */
+	TRAIT_WRITES_ONE_KEY = 1u << 3,
+
+	/* A pop that takes one element. If it has a single key, an optional argument is a count. */
+	TRAIT_POPS_ONE = 1u << 4,
+	/* A removal that makes a pop of a transaction that has read, as LTRIM does after LRANGE. */
+	TRAIT_POPS_AFTER_READ = 1u << 5,
+	/* Producers send it before they add, so it does not show that their transaction makes room. */
+	TRAIT_TIDIES = 1u << 6,
+	/* A removal that frees no memory, or whose reply does not show whether it has. */
+	TRAIT_FREES_NOTHING = 1u << 7,
+
+	/* A few bytes of it can make a long value or reply, so it is in no short transaction. */
+	TRAIT_INFLATES = 1u << 8,
+	/* Its time hardly depends on the size of the stored value. */
+	TRAIT_BOUNDED = 1u << 9,
+	/* The same for a structure, but it may copy a string. */
+	TRAIT_COPIES_STRING = 1u << 10,
+	/* It never reads a stored value, so it loads none from flash. A wrong use shows as
+	 * `unexpected` in `stats flash`, in the tests that run with every string on flash. */
+	TRAIT_SKIPS_VALUE = 1u << 11,
+	/* The argument after its key, or its last argument, is a member that is worth prefetching. */
+	TRAIT_MEMBER_FIRST = 1u << 12,
+	TRAIT_MEMBER_LAST = 1u << 13,
+};
+
 /* Values of the column `last`, for keys whose places depend on the arguments (keys.h). */
 enum {
 	RESP_NUMKEYS = -100,      /* the word before `first` is the number of keys */
@@ -76,7 +123,10 @@ enum resp_opcode {
 
 struct resp_row {
 	const char *name, *arguments, *help;
-	uint32_t flags; /* enum command_flag, enum resp_flag */
+	uint32_t flags;     /* enum command_flag, enum resp_flag */
+	uint32_t traits;    /* enum resp_trait */
+	uint16_t key_flags; /* see resp_key_flags */
+	uint8_t effect;     /* enum resp_effect */
 	int8_t arity, last;
 	uint8_t first, step;
 	uint8_t group; /* enum resp_group */
@@ -97,6 +147,18 @@ resp_is_push(unsigned op)
 	return op >= RESP_OP_FIRST && (resp_row(op)->flags & RESP_ORDERED);
 }
 
+static inline bool
+resp_adds_data(unsigned op)
+{
+	return resp_row(op)->effect & RESP_ADDS;
+}
+
+static inline bool
+resp_has_trait(unsigned op, enum resp_trait trait)
+{
+	return resp_row(op)->traits & trait;
+}
+
 /* Returns the subcommand WORD of the container PARENT, or the command WORD if PARENT is
  * RESP_OP_NONE. Case is ignored. RESP_OP_NONE if there is none. */
 unsigned resp_find(unsigned parent, struct slice word);
@@ -106,13 +168,6 @@ unsigned resp_find(unsigned parent, struct slice word);
 /* Has resp_find return the command OP for NAME too. NAME is unused so far, in lower case, of at most
  * RESP_WORD_MAX bytes, and stays valid. At most once for each OP, and before other threads parse. */
 void resp_add_name(unsigned op, const char *name);
-
-/* Whether OP writes, and can leave more data than there was. Moves, acknowledgements and changes
- * of an expiry do not count, and neither do scripts. */
-bool resp_adds_data(unsigned op);
-
-/* Whether OP is one of the other writes, and is typical of producers that tidy up before they add. */
-bool resp_tidies(unsigned op);
 
 /* Whether ROW accepts ARGC words. */
 static inline bool

@@ -29,7 +29,7 @@ SPECIFIC = re.compile(r"\b(all|any) nodes?\b|--\w|Requires|same as|no effect|bec
 PERMISSIONS = {"NOTHING": "none", "READ_WRITE": "`read`, `write`", "DUMP_READ": "`dump`, `read`",
                "ADMINISTER_READ_WATCH": "`administer`, `read`, `watch`"}
 
-Row = collections.namedtuple("Row", "symbol name group arity first last step flags needs latency executor arguments help")
+Row = collections.namedtuple("Row", "symbol name group arity first last step flags needs latency executor effect key_flags traits arguments help")
 
 
 def columns_of(text):

@@ -1,7 +1,7 @@
 /* proto/resp/tbl/commands.h: the table of Redis commands. Each included file has one subject.
  *
  * RESP(symbol, name, group, arity, first, last, step, flags, needs, latency, executor,
- *     arguments, help)
+ *     effect, key_flags, traits, arguments, help)
  *
  *	symbol     gives OP_RESP_<symbol>. The numbers never leave the process
  *	name       in lower case; "client|id" is the subcommand ID of the row "client"
@@ -16,6 +16,11 @@
  *	needs      the permission: NEEDS_<needs> in server/command/authorize.h
  *	latency    the line of `stats latency`: server/core/tbl/latencies.h
  *	executor   the function resp_exec_<executor> in server/resp
+ *	effect     of enum resp_effect: what a write does to the data. 0 without CMD_WRITE
+ *	key_flags  what it does with its keys, in the terms of Redis' key specifications: RO, RW, OW or
+ *	           RM, and any of ACCESS, UPDATE, INSERT and DELETE. THEN(...) has those of the keys
+ *	           after the first, if they differ. COMMAND shows them, and %R~ and %W~ obey them
+ *	traits     of enum resp_trait
  *	arguments  the syntax, for people
  *	help       one sentence, for people
  *
@@ -23,9 +28,9 @@
  */
 
 /* These two rows are not commands, and must stay first. */
-RESP(INVALID, "(invalid)", CONNECTION, -1, 0, 0, 0, 0, NOTHING, OTHER, container,
+RESP(INVALID, "(invalid)", CONNECTION, -1, 0, 0, 0, 0, NOTHING, OTHER, container, 0, 0, 0,
     "", "An unknown command, or one with the wrong number of arguments.")
-RESP(EMPTY, "(empty)", CONNECTION, 0, 0, 0, 0, CMD_FENCE, NOTHING, OTHER, container,
+RESP(EMPTY, "(empty)", CONNECTION, 0, 0, 0, 0, CMD_FENCE, NOTHING, OTHER, container, 0, 0, 0,
     "", "An empty line or array, which has no reply.")
 
 #include "proto/resp/tbl/connection.h"

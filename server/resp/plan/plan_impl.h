@@ -154,7 +154,7 @@ static inline void
 room_need_add_first(struct room_need *n, unsigned op, enum write_effect effect, bool follows_script)
 {
 	n->has_plain_write = true;
-	n->only_tidies = resp_tidies(op);
+	n->only_tidies = resp_has_trait(op, TRAIT_TIDIES);
 	n->effect = effect;
 	if (effect != WRITE_REMOVES)
 		n->access = RESERVE_ACCESS_PART;
@@ -168,7 +168,7 @@ room_need_add_later(struct room_need *n, unsigned op)
 {
 	if (!n->only_tidies)
 		return;
-	n->only_tidies = resp_tidies(op);
+	n->only_tidies = resp_has_trait(op, TRAIT_TIDIES);
 	if (!resp_adds_data(op))
 		return;
 	n->effect = WRITE_UPDATES;

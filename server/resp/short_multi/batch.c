@@ -77,7 +77,7 @@ note_write(struct short_txn *t, unsigned op)
 {
 	if (!t->writes || t->only_tidies) {
 		t->access = resp_adds_data(op) ? RESERVE_ACCESS_PART : RESERVE_ACCESS_ALL;
-		t->only_tidies = resp_tidies(op);
+		t->only_tidies = resp_has_trait(op, TRAIT_TIDIES);
 	}
 	t->writes = true;
 	t->pushes |= resp_is_push(op);

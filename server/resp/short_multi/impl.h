@@ -33,7 +33,7 @@ struct short_txn {
 	struct slice bytes; /* without MULTI and EXEC */
 	bool writes, pushes;
 	bool reads_much;            /* it reads a range or a whole value */
-	bool only_tidies;           /* so far: see resp_tidies */
+	bool only_tidies;           /* so far: see TRAIT_TIDIES */
 	enum reserve_access access; /* of its writes: see server/command/room.h */
 };
 
