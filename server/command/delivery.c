@@ -19,34 +19,7 @@ static uint64_t unlogged[DELIVERY_FAILURES]; /* atomic */
 bool
 delivery_is_pop(unsigned op)
 {
-	switch (op) {
-	case OP_RESP_LPOP:
-	case OP_RESP_RPOP:
-	case OP_RESP_BLPOP:
-	case OP_RESP_BRPOP:
-	case OP_RESP_LMPOP:
-	case OP_RESP_BLMPOP:
-	case OP_RESP_LMOVE:
-	case OP_RESP_BLMOVE:
-	case OP_RESP_RPOPLPUSH:
-	case OP_RESP_BRPOPLPUSH:
-	case OP_RESP_SPOP:
-	case OP_RESP_ZPOPMIN:
-	case OP_RESP_ZPOPMAX:
-	case OP_RESP_BZPOPMIN:
-	case OP_RESP_BZPOPMAX:
-	case OP_RESP_ZMPOP:
-	case OP_RESP_BZMPOP:
-	case OP_RESP_GETDEL:
-	case OP_RESP_HGETDEL:
-	case OP_RESP_XREADGROUP:
-	case OP_RESP_EVAL:
-	case OP_RESP_EVALSHA:
-	case OP_RESP_FCALL:
-		return true;
-	default:
-		return false;
-	}
+	return op >= RESP_OP_FIRST && (resp_row(op)->effect & RESP_POPS);
 }
 
 bool

@@ -226,7 +226,7 @@ add_to_member(struct search *s, const struct resp_call *call)
 	m->is_planned = true;
 	m->writes |= call_writes(call);
 	m->pops |= pop_kind_of(call) != POPS_NOTHING;
-	m->pops |= m->has_read && pop_follows_read(call->cmd->op);
+	m->pops |= m->has_read && (call->row->traits & TRAIT_POPS_AFTER_READ);
 	m->has_read |= !(call->row->flags & CMD_WRITE);
 	return goes_with(call, name_of(&m->key));
 }

@@ -511,7 +511,8 @@ add_command(struct resp_plan *p, const struct resp_call *call, uint16_t dialect)
 	p->pops |= command.pops != POPS_NOTHING;
 	if (!(call->row->flags & CMD_WRITE))
 		p->has_read = true;
-	else if (p->has_read && pop_follows_read(command.op) && delivery_is_guarded(p->worker))
+	else if (p->has_read && (call->row->traits & TRAIT_POPS_AFTER_READ) &&
+	    delivery_is_guarded(p->worker))
 		p->pops = true;
 	if (p->pops)
 		txn_keep_replies(p->txn);

@@ -1,7 +1,8 @@
 /* server/resp/types/pops.c: see pops.h. */
 #include "server/resp/types/pops.h"
 
-#include "server/command/delivery.h"
+#include <stdlib.h>
+
 #include "server/core/worker.h"
 #include "server/txn/budget.h"
 #include "server/txn/txn.h"
@@ -12,48 +13,13 @@
 enum pop_kind
 pop_kind_of(const struct resp_call *call)
 {
-	switch (call->cmd->op) {
-	case OP_RESP_LPOP:
-	case OP_RESP_RPOP:
-	case OP_RESP_SPOP:
-	case OP_RESP_ZPOPMIN:
-	case OP_RESP_ZPOPMAX:
-		return call->argc > 2 ? POPS_MANY : POPS_ONE;
-	case OP_RESP_BLPOP:
-	case OP_RESP_BRPOP:
-	case OP_RESP_BZPOPMIN:
-	case OP_RESP_BZPOPMAX:
-	case OP_RESP_LMOVE:
-	case OP_RESP_BLMOVE:
-	case OP_RESP_RPOPLPUSH:
-	case OP_RESP_BRPOPLPUSH:
-	case OP_RESP_GETDEL:
-		return POPS_ONE;
-	default:
-		return delivery_is_pop(call->cmd->op) ? POPS_MANY : POPS_NOTHING;
-	}
-}
+	const struct resp_row *row = call->row;
+	const bool has_count =
+	    row->last == (int)row->first && call->argc > (uint32_t)abs(row->arity);
 
-bool
-pop_follows_read(unsigned op)
-{
-	switch (op) {
-	case OP_RESP_DEL:
-	case OP_RESP_UNLINK:
-	case OP_RESP_HDEL:
-	case OP_RESP_LREM:
-	case OP_RESP_LTRIM:
-	case OP_RESP_SREM:
-	case OP_RESP_XDEL:
-	case OP_RESP_XTRIM:
-	case OP_RESP_ZREM:
-	case OP_RESP_ZREMRANGEBYLEX:
-	case OP_RESP_ZREMRANGEBYRANK:
-	case OP_RESP_ZREMRANGEBYSCORE:
-		return true;
-	default:
-		return false;
-	}
+	if (!(row->effect & RESP_POPS))
+		return POPS_NOTHING;
+	return (row->traits & TRAIT_POPS_ONE) && !has_count ? POPS_ONE : POPS_MANY;
 }
 
 size_t

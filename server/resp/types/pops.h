@@ -13,9 +13,6 @@ enum pop_kind { POPS_NOTHING, POPS_ONE, POPS_MANY };
 
 enum pop_kind pop_kind_of(const struct resp_call *call);
 
-/* Whether OP makes a pop of a transaction that has read before, as LTRIM does after LRANGE. */
-bool pop_follows_read(unsigned op);
-
 /* How many bytes a pop on C may take now. */
 size_t pop_room(const struct conn *c);
 

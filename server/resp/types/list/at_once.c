@@ -262,13 +262,8 @@ pop_first(const struct resp_call *call, const struct pop_args *args)
 bool
 pop_suits_one_turn(const struct resp_call *call)
 {
-	const unsigned group = call->row->group;
-
-	if (call->key == NULL || resp_key_count(call) > KEYS_MAX)
-		return false;
-	if (group == RESP_GROUP_LIST || call->cmd->op == OP_RESP_SMOVE)
-		return true;
-	return group == RESP_GROUP_SORTED_SET && pop_kind_of(call) != POPS_NOTHING;
+	return (call->row->traits & TRAIT_ONE_TURN) && call->key != NULL &&
+	    resp_key_count(call) <= KEYS_MAX;
 }
 
 static enum pop_result
