@@ -69,8 +69,7 @@ enum resp_trait {
 	TRAIT_BOUNDED = 1u << 9,
 	/* The same for a structure, but it may copy a string. */
 	TRAIT_COPIES_STRING = 1u << 10,
-	/* It never reads a stored value, so it loads none from flash. A wrong use shows as
-	 * `unexpected` in `stats flash`, in the tests that run with every string on flash. */
+	/* It never reads a stored value, so it loads none from flash. */
 	TRAIT_SKIPS_VALUE = 1u << 11,
 	/* The argument after its key, or its last argument, is a member that is worth prefetching. */
 	TRAIT_MEMBER_FIRST = 1u << 12,

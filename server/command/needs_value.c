@@ -1,7 +1,7 @@
 /* server/command/needs_value.c: see needs_value.h.
  *
- * A new command loads its values until it is listed here. A wrong entry shows as `unexpected` in
- * `stats flash`, in the tests that run with every string on flash.
+ * A new command loads its values until it is listed here, or has TRAIT_SKIPS_VALUE. A wrong entry
+ * shows as `unexpected` in `stats flash`, in the tests that run with every string on flash.
  */
 #include "server/command/needs_value.h"
 
@@ -24,17 +24,13 @@ set_needs_value(const struct resp_request *set)
 bool
 command_needs_value(const struct command *cmd)
 {
-	static const bool is_exempt[RESP_OP_END] = {
+	static const bool is_exempt[OP_COUNT] = {
 #define EXEMPT(symbol) [OP_##symbol] = true,
 	    /* clang-format off */
 	    EXEMPT(SET) EXEMPT(ADD) EXEMPT(REPLACE) EXEMPT(CAS) EXEMPT(TOUCH) EXEMPT(DELETE)
 	    EXEMPT(MD) EXEMPT(ME) EXEMPT(RESTORE)
 	    EXEMPT(BIN_SET) EXEMPT(BIN_ADD) EXEMPT(BIN_REPLACE) EXEMPT(BIN_TOUCH) EXEMPT(BIN_DELETE)
 	    EXEMPT(REST_DELETE) EXEMPT(REST_EXISTS)
-	    EXEMPT(RESP_SETEX) EXEMPT(RESP_PSETEX) EXEMPT(RESP_SETNX) EXEMPT(RESP_MSET)
-	    EXEMPT(RESP_MSETNX) EXEMPT(RESP_DEL) EXEMPT(RESP_UNLINK) EXEMPT(RESP_EXISTS)
-	    EXEMPT(RESP_TOUCH) EXEMPT(RESP_TYPE) EXEMPT(RESP_STRLEN) EXEMPT(RESP_TTL)
-	    EXEMPT(RESP_PTTL) EXEMPT(RESP_EXPIRETIME) EXEMPT(RESP_PEXPIRETIME) EXEMPT(RESP_PERSIST)
 	/* clang-format on */
 #undef EXEMPT
 	};
@@ -48,6 +44,7 @@ command_needs_value(const struct command *cmd)
 	case OP_RESP_SET:
 		return set_needs_value(&cmd->resp);
 	default:
-		return !is_exempt[cmd->op];
+		return cmd->op < OP_COUNT ? !is_exempt[cmd->op]
+					  : !resp_has_trait(cmd->op, TRAIT_SKIPS_VALUE);
 	}
 }
