@@ -30,27 +30,9 @@ prefetch_items(const struct resp_call *call, bool writes)
 static uint32_t
 member_index(const struct command *cmd)
 {
-	switch (cmd->op) {
-	case OP_RESP_HDEL:
-	case OP_RESP_HEXISTS:
-	case OP_RESP_HGET:
-	case OP_RESP_HINCRBY:
-	case OP_RESP_HSET:
-	case OP_RESP_HSETNX:
-	case OP_RESP_SADD:
-	case OP_RESP_SISMEMBER:
-	case OP_RESP_SREM:
-	case OP_RESP_ZRANK:
-	case OP_RESP_ZREM:
-	case OP_RESP_ZREVRANK:
-	case OP_RESP_ZSCORE:
+	if (resp_has_trait(cmd->op, TRAIT_MEMBER_FIRST))
 		return 2;
-	case OP_RESP_ZADD:
-	case OP_RESP_ZINCRBY:
-		return cmd->resp.argc - 1;
-	default:
-		return UINT32_MAX;
-	}
+	return resp_has_trait(cmd->op, TRAIT_MEMBER_LAST) ? cmd->resp.argc - 1 : UINT32_MAX;
 }
 
 void
