@@ -552,7 +552,8 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint16_t dialec
 		p->programs.tokens.writer = tokens.writer;
 	}
 	p->is_move = command_count(p) == 1 && moves_between_groups(call, resp_dialect_db(dialect));
-	txn_note_untearable(p->txn, p->is_move || (command_count(p) == 1 && writes_one_key(call)));
+	txn_note_untearable(p->txn,
+	    p->is_move || (command_count(p) == 1 && (call->row->traits & TRAIT_WRITES_ONE_KEY)));
 	if ((resp_is_program(call) || p->is_move || is_receipt) && p->programs.worker == NULL)
 		p->commands.failed |= !program_context_init(&p->programs, p->client, p->txn);
 	if (call->cmd->op == OP_RESP_SORT || call->cmd->op == OP_RESP_SORT_RO)

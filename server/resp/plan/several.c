@@ -204,7 +204,8 @@ can_tear(const struct resp_call *call)
 	char one[STORE_KEY_MAX], other[STORE_KEY_MAX];
 	struct slice first = {0};
 
-	if (n < 2 || cw == NULL || !(call->row->flags & CMD_WRITE) || writes_one_key(call))
+	if (n < 2 || cw == NULL || !(call->row->flags & CMD_WRITE) ||
+	    (call->row->traits & TRAIT_WRITES_ONE_KEY))
 		return false;
 	for (uint32_t i = 0; i < n; i++) {
 		if (!resp_row_writes_key(call->row, i))
@@ -300,42 +301,12 @@ moves_between_groups(const struct resp_call *call, unsigned db)
 {
 	const struct cluster_worker *cw = call->conn->worker->cluster;
 
-	switch (call->cmd->op) {
-	case OP_RESP_LMOVE:
-	case OP_RESP_BLMOVE:
-	case OP_RESP_RPOPLPUSH:
-	case OP_RESP_BRPOPLPUSH:
-	case OP_RESP_SMOVE:
-	case OP_RESP_RENAME:
-	case OP_RESP_RENAMENX:
-	case OP_RESP_MOVE:
-		/* An untagged string bypasses the edit log, even if it has the point of the other key. */
-		return cw != NULL &&
-		    (DURABLE_TOPOLOGY(SAFE_MOVE, cw->topology) ||
-			call->conn->worker->holds_writes) &&
-		    !(is_one_group(call, db) &&
-			(resp_is_program(call) ||
-			    (is_tagged(call, db, 0) && is_tagged(call, db, 1))));
-	default:
+	if (!(call->row->effect & RESP_MOVES) || cw == NULL)
 		return false;
-	}
-}
-
-bool
-writes_one_key(const struct resp_call *call)
-{
-	switch (call->cmd->op) {
-	case OP_RESP_COPY:
-	case OP_RESP_BLPOP:
-	case OP_RESP_BRPOP:
-	case OP_RESP_LMPOP:
-	case OP_RESP_BLMPOP:
-	case OP_RESP_BZPOPMIN:
-	case OP_RESP_BZPOPMAX:
-	case OP_RESP_ZMPOP:
-	case OP_RESP_BZMPOP:
+	if (!DURABLE_TOPOLOGY(SAFE_MOVE, cw->topology) && !call->conn->worker->holds_writes)
+		return false;
+	if (!is_one_group(call, db))
 		return true;
-	default:
-		return false;
-	}
+	/* An untagged string bypasses the edit log, even if it has the point of the other key. */
+	return !resp_is_program(call) && !(is_tagged(call, db, 0) && is_tagged(call, db, 1));
 }

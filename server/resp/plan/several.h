@@ -43,9 +43,6 @@ bool moves_between_groups(const struct resp_call *call, unsigned db);
 /* Whether CALL may write keys without a common hash tag: see txn_may_tear. */
 bool can_tear(const struct resp_call *call);
 
-/* Whether CALL changes at most one of its keys, as BLPOP does. */
-bool writes_one_key(const struct resp_call *call);
-
 /* ---------------------------------------------------------------- exec.c */
 
 /* The dialect after CALL, which has no keys. */
