@@ -5,7 +5,6 @@
 #include "server/command/command.h"
 #include "server/core/protocol.h"
 #include "server/link/cluster.h"
-#include "server/resp/plan/several.h"
 #include "server/resp/short_multi/impl.h"
 
 static_assert(sizeof(struct short_batch) <= POOL_LARGEST, "the pool keeps it");
@@ -33,24 +32,6 @@ short_batch_free(struct worker *w, struct short_batch **batch)
 
 /* ---------------------------------------------------------------- commands */
 
-/* Whether a few bytes of the command OP can make a long value or reply out of nothing. */
-static bool
-inflates(unsigned op)
-{
-	switch (op) {
-	case OP_RESP_BITFIELD:
-	case OP_RESP_HRANDFIELD:
-	case OP_RESP_RESTORE:
-	case OP_RESP_SETBIT:
-	case OP_RESP_SETRANGE:
-	case OP_RESP_SRANDMEMBER:
-	case OP_RESP_ZRANDMEMBER:
-		return true;
-	default:
-		return false;
-	}
-}
-
 static bool
 has_one_key(const struct command *cmd, const struct resp_row *row)
 {
@@ -67,8 +48,8 @@ is_short(const struct command *cmd)
 
 	return has_one_key(cmd, row) &&
 	    !(row->flags & (RESP_PROGRAM | RESP_BLOCKING | RESP_INTERNAL | RESP_UNQUEUED)) &&
-	    !(command_rows[cmd->op].permission & ~NEEDS_READ_WRITE) && !is_gathered(cmd->op) &&
-	    !inflates(cmd->op);
+	    !(command_rows[cmd->op].permission & ~NEEDS_READ_WRITE) &&
+	    !(row->traits & (TRAIT_GATHERED | TRAIT_INFLATES));
 }
 
 /* The same rule as for a plan: see struct room_need. */

@@ -45,28 +45,13 @@ enum slowed_by { SLOWED_BY_ANY, SLOWED_BY_STRINGS, SLOWED_BY_NONE };
 static enum slowed_by
 slowed_by(const struct command *cmd)
 {
-	static const uint8_t table[RESP_OP_END] = {
-#define NONE(symbol)    [OP_RESP_##symbol] = SLOWED_BY_NONE,
-#define STRINGS(symbol) [OP_RESP_##symbol] = SLOWED_BY_STRINGS,
-	    /* clang-format off */
-	    NONE(SETEX) NONE(PSETEX) NONE(SETNX) NONE(MSET) NONE(INCR) NONE(INCRBY) NONE(DECR)
-	    NONE(DECRBY) NONE(STRLEN) NONE(GETBIT) NONE(DEL) NONE(UNLINK) NONE(EXISTS) NONE(TYPE)
-	    NONE(TTL) NONE(PTTL) NONE(HSET) NONE(HMSET) NONE(HSETNX) NONE(HDEL) NONE(HINCRBY)
-	    NONE(HINCRBYFLOAT) NONE(HEXISTS) NONE(HLEN) NONE(SADD) NONE(SREM) NONE(SISMEMBER)
-	    NONE(SCARD) NONE(ZADD) NONE(ZINCRBY) NONE(ZREM) NONE(ZSCORE) NONE(ZRANK) NONE(ZREVRANK)
-	    NONE(ZCARD) NONE(ZCOUNT) NONE(LPUSH) NONE(LPUSHX) NONE(RPUSH) NONE(RPUSHX) NONE(LLEN)
-	    NONE(XLEN)
-	    STRINGS(EXPIRE) STRINGS(EXPIREAT) STRINGS(PEXPIRE) STRINGS(PEXPIREAT) STRINGS(PERSIST)
-	/* clang-format on */
-#undef NONE
-#undef STRINGS
-	};
-
 	/* Without options, SET returns no value and XADD trims nothing. */
 	if ((cmd->op == OP_RESP_SET && cmd->resp.argc == 3) ||
 	    (cmd->op == OP_RESP_XADD && slice_is(cmd->resp.words[2], "*")))
 		return SLOWED_BY_NONE;
-	return (enum slowed_by)table[cmd->op];
+	if (resp_has_trait(cmd->op, TRAIT_BOUNDED))
+		return SLOWED_BY_NONE;
+	return resp_has_trait(cmd->op, TRAIT_COPIES_STRING) ? SLOWED_BY_STRINGS : SLOWED_BY_ANY;
 }
 
 static uint64_t
