@@ -43,25 +43,6 @@ struct run {
 
 /* ---------------------------------------------------------------- the commands of a script */
 
-/* The commands of the server, the connection and scripting that lack Redis' flag `noscript`. */
-static __attribute__((noinline)) bool
-is_tool_for_scripts(const struct resp_call *call)
-{
-	static const uint16_t others[] = {OP_RESP_PING, OP_RESP_ECHO, OP_RESP_SELECT, OP_RESP_TIME,
-	    OP_RESP_DBSIZE, OP_RESP_INFO, OP_RESP_LASTSAVE, OP_RESP_FLUSHDB, OP_RESP_FLUSHALL,
-	    OP_RESP_FLUSH_PREFIX, OP_RESP_SWAPDB, OP_RESP_LOLWUT, OP_RESP_READONLY,
-	    OP_RESP_READWRITE};
-	struct slice rest, container;
-
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
-		if (call->cmd->op == others[i])
-			return true;
-	rest = slice_of_string(call->row->name);
-	container = slice_take_until(&rest, '|');
-	return slice_is(container, "command") || slice_is(container, "memory") ||
-	    slice_is(container, "slowlog") || slice_is(rest, "help");
-}
-
 static bool
 is_for_scripts(const struct resp_call *call)
 {
@@ -69,7 +50,7 @@ is_for_scripts(const struct resp_call *call)
 	case RESP_GROUP_CONNECTION:
 	case RESP_GROUP_SERVER:
 	case RESP_GROUP_SCRIPTING:
-		return is_tool_for_scripts(call);
+		return call->row->traits & TRAIT_FOR_SCRIPTS;
 	case RESP_GROUP_PUBSUB:
 		return !(call->row->flags & RESP_SUBSCRIBED);
 	case RESP_GROUP_TRANSACTIONS:
@@ -173,15 +154,6 @@ answer_acl_check(const struct resp_call *call)
 		    call->conn, slice_of_string(resp_is_permitted(call) ? "#t\r\n" : "#f\r\n"));
 }
 
-/* The reply of LTRIM does not show whether it has removed anything. */
-static bool
-frees_nothing(unsigned op)
-{
-	return op == OP_RESP_LTRIM || op == OP_RESP_GETEX || op == OP_RESP_PERSIST ||
-	    op == OP_RESP_EXPIRE || op == OP_RESP_EXPIREAT || op == OP_RESP_PEXPIRE ||
-	    op == OP_RESP_PEXPIREAT;
-}
-
 /* A removal that finds nothing makes no room, as in a rate limiter that first drops old entries. */
 static void
 note_removal(struct run *r)
@@ -231,7 +203,7 @@ has_room(struct run *r, const struct resp_call *call)
 	if ((kind = write_effect_of(x->worker, call->cmd, call->key)) == WRITE_REMOVES) {
 		x->access = RESERVE_ACCESS_ALL;
 		r->is_removing = true;
-		r->frees_nothing = frees_nothing(call->cmd->op);
+		r->frees_nothing = call->row->traits & TRAIT_FREES_NOTHING;
 		return true;
 	}
 	room = room_for_script(r);
