@@ -9,6 +9,10 @@
 /* The column key_flags, in Redis' order. Its second byte is for the keys after the first. */
 enum { RO = 1, RW = 2, OW = 4, RM = 8, ACCESS = 16, UPDATE = 32, INSERT = 64, DELETE = 128 };
 #define THEN(flags) ((flags) << 8)
+#define NOT_KEY     256u
+
+static_assert((int)RESP_KEY_IS_READ == ACCESS && RESP_KEY_IS_WRITTEN == (UPDATE | INSERT | DELETE),
+    "as in table.h");
 
 #define RESP(symbol, name, group, arity, first, last, step, flags, needs, latency, executor,       \
     effect, key_flags, ...)                                                                        \
@@ -28,6 +32,27 @@ const struct resp_row resp_rows[RESP_OP_END - OP_RESP_INVALID] = {
 	    effect, arity, last, first, step, RESP_GROUP_##group},
 #include "proto/resp/tbl/commands.h"
 };
+
+unsigned
+resp_key_flags(unsigned op, uint32_t key)
+{
+	const unsigned first = resp_row(op)->key_flags & 0xffu,
+		       others = resp_row(op)->key_flags >> 8;
+
+	if (resp_row(op)->flags & RESP_CHANNELS)
+		return NOT_KEY;
+	return key > 0 && others != 0 ? others : first;
+}
+
+const char *
+resp_key_flag_name(unsigned flag)
+{
+	static const char *const names[RESP_KEY_FLAGS] = {
+	    "RO", "RW", "OW", "RM", "access", "update", "insert", "delete", "not_key"};
+
+	ASSERT(flag < RESP_KEY_FLAGS);
+	return names[flag];
+}
 
 #define SLOTS 2048u
 

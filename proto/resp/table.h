@@ -158,6 +158,17 @@ resp_has_trait(unsigned op, enum resp_trait trait)
 	return resp_row(op)->traits & trait;
 }
 
+#define RESP_KEY_FLAGS 9u
+
+/* Among those: ACCESS; UPDATE, INSERT and DELETE. */
+enum { RESP_KEY_IS_READ = 0x10, RESP_KEY_IS_WRITTEN = 0xe0 };
+
+/* Returns a bit for each flag of key number KEY of OP. All keys after the first have the same. */
+unsigned resp_key_flags(unsigned op, uint32_t key);
+
+/* Returns "RO", "access" and so on for the number of such a bit. */
+const char *resp_key_flag_name(unsigned flag);
+
 /* Returns the subcommand WORD of the container PARENT, or the command WORD if PARENT is
  * RESP_OP_NONE. Case is ignored. RESP_OP_NONE if there is none. */
 unsigned resp_find(unsigned parent, struct slice word);

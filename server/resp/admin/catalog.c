@@ -9,7 +9,6 @@
 #include "server/command/authorize.h"
 #include "server/command/command.h"
 #include "server/resp/acl/acl.h"
-#include "server/resp/acl/key_specs.h"
 #include "server/resp/admin/tools.h"
 #include "server/resp/call.h"
 #include "server/resp/sentinel/sentinel.h"
