@@ -34,6 +34,8 @@ struct resp_call {
 	/* The hashes and hints of all keys, or NULL. Their names may be gone: see target_of. */
 	const struct store_key *prepared;
 
+	struct resp_item *items; /* only with TRAIT_GATHERED: one for each stored key */
+
 	/* For call.c: the arguments lie in CMD, in WORDS, or in MEMORY from the worker's pool. */
 	struct slice words[RESP_CALL_WORDS];
 	char *memory;

@@ -39,8 +39,9 @@
 /* ---------------------------------------------------------------- executors */
 
 static resp_executor *const executors[RESP_OP_END - OP_RESP_INVALID] = {
-#define RESP(symbol, name, group, arity, first, last, step, flags, needs, latency, executor, ...)  \
-	resp_exec_##executor,
+#define RESP(symbol, name, group, arity, first, last, step, flags, needs, latency, executor,       \
+    effect, key_flags, traits, ...)                                                                \
+	(traits) & TRAIT_GATHERED ? gather_execute : resp_exec_##executor,
 #include "proto/resp/tbl/commands.h"
 };
 
@@ -306,7 +307,7 @@ static bool
 goes_in_portions(const struct resp_call *call)
 {
 	return resp_key_count(call) > PORTION_KEYS && call->cmd->op != OP_RESP_MGET &&
-	    !is_gathered(call->cmd->op) && !(call->row->flags & RESP_PROGRAM);
+	    !(call->row->traits & TRAIT_GATHERED) && !(call->row->flags & RESP_PROGRAM);
 }
 
 static void

@@ -55,17 +55,16 @@ RESP(UNLINK, "unlink", GENERIC, -2, 1, -1, 1, CMD_WRITE | RESP_FAST, WRITE, DELE
     RESP_REMOVES, RM | DELETE, TRAIT_POPS_AFTER_READ | TRAIT_TIDIES | TRAIT_BOUNDED | TRAIT_SKIPS_VALUE,
     "key [key ...]", "The same as DEL.")
 
-/* See server/resp/keys/gathered.h. */
-RESP(COPY, "copy", GENERIC, -3, 1, 2, 1, CMD_WRITE | RESP_NAMES_DB, READ_WRITE, SET, gathered,
+RESP(COPY, "copy", GENERIC, -3, 1, 2, 1, CMD_WRITE | RESP_NAMES_DB, READ_WRITE, SET, copy,
     RESP_ADDS, RO | ACCESS | THEN(OW | UPDATE), TRAIT_GATHERED | TRAIT_WRITES_ONE_KEY,
     "source destination [DB database] [REPLACE]", "Copies a value and its expiry to another key.")
-RESP(MOVE, "move", GENERIC, 3, 1, 1, 1, CMD_WRITE | RESP_NAMES_DB | RESP_FAST, READ_WRITE, SET, gathered,
+RESP(MOVE, "move", GENERIC, 3, 1, 1, 1, CMD_WRITE | RESP_NAMES_DB | RESP_FAST, READ_WRITE, SET, move,
     RESP_MOVES, RW | ACCESS | UPDATE, TRAIT_GATHERED,
     "key database", "Moves a key to another database.")
-RESP(RENAME, "rename", GENERIC, 3, 1, 2, 1, CMD_WRITE, READ_WRITE, SET, gathered,
+RESP(RENAME, "rename", GENERIC, 3, 1, 2, 1, CMD_WRITE, READ_WRITE, SET, rename,
     RESP_MOVES, RW | ACCESS | DELETE | THEN(OW | UPDATE), TRAIT_GATHERED,
     "key newkey", "Renames a key, and replaces the destination.")
-RESP(RENAMENX, "renamenx", GENERIC, 3, 1, 2, 1, CMD_WRITE | RESP_FAST, READ_WRITE, SET, gathered,
+RESP(RENAMENX, "renamenx", GENERIC, 3, 1, 2, 1, CMD_WRITE | RESP_FAST, READ_WRITE, SET, renamenx,
     RESP_MOVES, RW | ACCESS | DELETE | THEN(OW | INSERT), TRAIT_GATHERED,
     "key newkey", "Renames a key if the destination does not exist.")
 

@@ -52,10 +52,9 @@ RESP(STRLEN, "strlen", STRING, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, st
 RESP(SUBSTR, "substr", STRING, 4, 1, 1, 1, CMD_READ, READ, GET_HIT, getrange, 0, RO | ACCESS, 0,
     "key start end", "The same as GETRANGE.")
 
-/* See server/resp/keys/gathered.h. */
-RESP(LCS, "lcs", STRING, -3, 1, 2, 1, CMD_READ, READ, OTHER, gathered, 0, RO | ACCESS, TRAIT_GATHERED,
+RESP(LCS, "lcs", STRING, -3, 1, 2, 1, CMD_READ, READ, OTHER, lcs, 0, RO | ACCESS, TRAIT_GATHERED,
     "key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]",
     "Returns the longest common subsequence of two values.")
-RESP(MSETNX, "msetnx", STRING, -3, 1, -1, 2, CMD_WRITE, WRITE, SET, gathered,
+RESP(MSETNX, "msetnx", STRING, -3, 1, -1, 2, CMD_WRITE, WRITE, SET, msetnx,
     RESP_ADDS, OW | INSERT, TRAIT_GATHERED | TRAIT_SKIPS_VALUE,
     "key value [key value ...]", "Sets several keys if none of them exists.")

@@ -282,69 +282,65 @@ plan_move(struct resp_item *items, bool replaces, enum notify_change event)
 }
 
 void
-resp_gathered_rename(const struct resp_call *call, struct resp_item *items, size_t n)
+resp_exec_rename(const struct resp_call *call)
 {
-	ASSERT(n == 2);
-	(void)plan_move(items, true, NOTIFY_RENAME);
-	if (items[0].found)
+	(void)plan_move(call->items, true, NOTIFY_RENAME);
+	if (call->items[0].found)
 		resp_ok(call->conn);
 	else
 		resp_error(call->conn, "ERR no such key");
 }
 
 void
-resp_gathered_renamenx(const struct resp_call *call, struct resp_item *items, size_t n)
+resp_exec_renamenx(const struct resp_call *call)
 {
-	ASSERT(n == 2);
-	if (items[0].found)
-		resp_integer(call->conn, plan_move(items, false, NOTIFY_RENAME));
+	if (call->items[0].found)
+		resp_integer(call->conn, plan_move(call->items, false, NOTIFY_RENAME));
 	else
 		resp_error(call->conn, "ERR no such key");
 }
 
 void
-resp_gathered_copy(const struct resp_call *call, struct resp_item *items, size_t n)
+resp_exec_copy(const struct resp_call *call)
 {
 	bool replaces = false;
 	unsigned db;
 	const char *error = parse_copy(call, &db, &replaces);
 
-	ASSERT(n == 2);
-	if (error != NULL || is_same_key(items))
+	if (error != NULL || is_same_key(call->items))
 		resp_error(call->conn, "%s", error != NULL ? error : SAME_OBJECT);
 	else
-		resp_integer(call->conn, plan_copy(items, replaces, NOTIFY_COPY));
+		resp_integer(call->conn, plan_copy(call->items, replaces, NOTIFY_COPY));
 }
 
 void
-resp_gathered_move(const struct resp_call *call, struct resp_item *items, size_t n)
+resp_exec_move(const struct resp_call *call)
 {
 	unsigned db;
 	const char *error = resp_parse_database(call, 2, &db);
 
-	ASSERT(n == 2);
-	if (error != NULL || is_same_key(items))
+	if (error != NULL || is_same_key(call->items))
 		resp_error(call->conn, "%s", error != NULL ? error : SAME_OBJECT);
 	else
-		resp_integer(call->conn, plan_move(items, false, NOTIFY_MOVE));
+		resp_integer(call->conn, plan_move(call->items, false, NOTIFY_MOVE));
 }
 
 void
-resp_gathered_msetnx(const struct resp_call *call, struct resp_item *items, size_t n)
+resp_exec_msetnx(const struct resp_call *call)
 {
+	const size_t n = resp_key_count(call);
 	bool is_free = true;
 
-	if (call->argc % 2 == 0) {
+	if (!has_whole_pairs(call)) {
 		resp_arity_error(call);
 		return;
 	}
-	ASSERT(n == call->argc / 2);
 	for (size_t i = 0; i < n; i++)
-		is_free &= !items[i].found;
+		is_free &= !call->items[i].found;
 	for (size_t i = 0; i < n && is_free; i++) {
-		items[i].value = call->argv[2 * i + 2];
-		items[i].change = ITEM_PUT;
-		items[i].event = NOTIFY_PLAIN;
+		call->items[i].value = call->argv[2 * i + 2];
+		call->items[i].change = ITEM_PUT;
+		call->items[i].event = NOTIFY_PLAIN;
 	}
 	resp_integer(call->conn, is_free);
 }

@@ -1,8 +1,9 @@
 /* server/resp/keys/gathered.h: commands whose keys depend on each other, such as RENAME.
  *
- * The caller locks the keys and reads them at their primaries. A function of this file then decides
- * on these snapshots, without touching the store, and the caller applies the changes. So the same
- * function serves on one node, across nodes and inside MULTI.
+ * Their rows have TRAIT_GATHERED. The caller locks the keys, and reads them at their primaries into
+ * resp_call.items. The row's function decides on these snapshots, without touching the store: it
+ * replies, and marks the changes. A value to put may point into another item or into the arguments.
+ * The caller applies the changes. So one function serves on one node, across nodes and inside MULTI.
  *
  * A structure is read and put in pieces. The caller repeats all of this for each piece, and the target
  * changes with the last one. If the source is evicted meanwhile, the command finds no source.
@@ -47,7 +48,7 @@ struct resp_item {
 	bool found;
 	uint32_t flags;
 	uint64_t ttl_ms;    /* remaining; 0 = no expiry */
-	struct slice value; /* needed of items[0] for RENAME, COPY and MOVE, and of both for LCS */
+	struct slice value; /* read only for a key with the flag ACCESS */
 	uint64_t seqno;     /* of that value; 0 if there is none, or it comes from the client */
 	struct item_piece piece;
 	bool is_members; /* see struct transfer_put */
@@ -61,12 +62,6 @@ struct resp_item {
 	unsigned source_db;
 	const struct target *source_target; /* or NULL */
 };
-
-/* Replies to CALL, also to its syntax errors, and marks the changes in the N ITEMS. A value to put
- * may point into another item or into the arguments. */
-typedef void resp_gathered(const struct resp_call *call, struct resp_item *items, size_t n);
-resp_gathered resp_gathered_rename, resp_gathered_renamenx, resp_gathered_copy, resp_gathered_move,
-    resp_gathered_lcs, resp_gathered_msetnx;
 
 /* Reads ITEM at its primary. With WITH_VALUE, item->value points to *COPY, which the caller frees.
  * False if memory is out. */

@@ -13,29 +13,34 @@
 
 #define VALUES_MAX 2u
 
-static const struct {
-	resp_gathered *decide;
-	uint32_t values; /* it needs those of so many of its first items */
-} commands[RESP_OP_END] = {
-    [OP_RESP_RENAME] = {resp_gathered_rename, 1},
-    [OP_RESP_RENAMENX] = {resp_gathered_renamenx, 1},
-    [OP_RESP_COPY] = {resp_gathered_copy, 1},
-    [OP_RESP_MOVE] = {resp_gathered_move, 1},
-    [OP_RESP_LCS] = {resp_gathered_lcs, VALUES_MAX},
-    [OP_RESP_MSETNX] = {resp_gathered_msetnx, 0},
-};
-
-bool
-is_gathered(unsigned op)
+/* Whether CALL needs the value of item I. The second item of MOVE has no argument of its own. */
+static bool
+gather_needs_value(const struct resp_call *call, uint32_t i)
 {
-	return commands[op].decide != NULL;
+	return i < resp_key_count(call) && (resp_key_flags(call->cmd->op, i) & RESP_KEY_IS_READ);
 }
 
-/* Whether the command OP needs the value of item I. */
+/* Whether CALL gives its second key the value of the first, as RENAME does. */
 static bool
-gather_needs_value(unsigned op, uint32_t i)
+is_transfer(const struct resp_call *call)
 {
-	return i < commands[op].values;
+	return (call->row->flags & CMD_WRITE) && gather_needs_value(call, 0);
+}
+
+/* Has the function of CALL reply, and mark the changes in ITEMS. */
+static void
+decide(const struct resp_call *call, struct resp_item *items)
+{
+	static resp_executor *const functions[RESP_OP_END - OP_RESP_INVALID] = {
+#define RESP(symbol, name, group, arity, first, last, step, flags, needs, latency, executor, ...)  \
+	resp_exec_##executor,
+#include "proto/resp/tbl/commands.h"
+	};
+	struct resp_call with_items = *call;
+
+	ASSERT(call->row->traits & TRAIT_GATHERED);
+	with_items.items = items;
+	functions[call->cmd->op - OP_RESP_INVALID](&with_items);
 }
 
 /* Gives the zeroed ITEMS of CALL their names. */
@@ -73,7 +78,7 @@ gather_decide(const struct resp_call *call, struct resp_item *items, struct buff
 
 	reply->len = 0;
 	outq_init(&c->out);
-	commands[call->cmd->op].decide(call, items, stored_key_count(call));
+	decide(call, items);
 	reply->failed |= c->out.broken;
 	if ((p = buffer_extend(reply, outq_bytes(&c->out))) != NULL)
 		(void)outq_take(&c->out, &c->worker->source, p, outq_bytes(&c->out));
@@ -88,20 +93,13 @@ gather_has_more(const struct resp_item *items, uint32_t n)
 	return n == 2 && items[1].change == ITEM_PUT && items[1].piece.next != 0;
 }
 
-/* Whether the command OP takes back its puts if one is refused. The keys of MSETNX did not exist, so
- * deleting them restores what was there. */
-static bool
-gather_takes_back(unsigned op)
-{
-	return op == OP_RESP_MSETNX;
-}
-
-/* A put was refused: replaces the changes of the N ITEMS by those that are still to be made. */
+/* A put was refused: replaces the changes of the N ITEMS by those that are still to be made. A
+ * transfer keeps its source. Another command takes back the keys that it has created. */
 static void
-gather_cancel(unsigned op, struct resp_item *items, uint32_t n)
+gather_cancel(const struct resp_call *call, struct resp_item *items, uint32_t n)
 {
 	for (uint32_t i = 0; i < n; i++)
-		items[i].change = gather_takes_back(op) ? ITEM_DELETE : ITEM_KEEP;
+		items[i].change = is_transfer(call) || items[i].found ? ITEM_KEEP : ITEM_DELETE;
 }
 
 /* ---------------------------------------------------------------- on one node */
@@ -111,8 +109,9 @@ read_items(
     const struct resp_call *call, struct resp_item *items, uint32_t n, char *copies[VALUES_MAX])
 {
 	for (uint32_t i = 0; i < n; i++) {
-		const bool with_value = gather_needs_value(call->cmd->op, i);
+		const bool with_value = gather_needs_value(call, i);
 
+		ASSERT(!with_value || i < VALUES_MAX);
 		if (!resp_item_read(
 			call->conn, &items[i], with_value, with_value ? &copies[i] : NULL))
 			return false;
@@ -142,7 +141,7 @@ apply_all(const struct resp_call *call, struct resp_item *items, uint32_t n)
 	const enum store_result result = apply(call->conn, items, n, ITEM_PUT);
 
 	if (result != STORE_OK)
-		gather_cancel(call->cmd->op, items, n);
+		gather_cancel(call, items, n);
 	(void)apply(call->conn, items, n, ITEM_DELETE);
 	return result;
 }
@@ -150,12 +149,12 @@ apply_all(const struct resp_call *call, struct resp_item *items, uint32_t n)
 /* Lets the value of the first of two ITEMS stay in the store where it can. A value lies in its pool's
  * memory, so another pool gets a copy. So does a pool that may refuse it. */
 static void
-prepare_transfer(unsigned op, struct resp_item *items)
+prepare_transfer(const struct resp_call *call, struct resp_item *items)
 {
 	const struct target *source = items[0].target, *t = items[1].target;
 
 	items[0].copies_chunk = t->tail.len == 0;
-	if (op == OP_RESP_COPY ||
+	if (!(call->row->effect & RESP_MOVES) ||
 	    quota_slot(t->store, &source->key) != quota_slot(t->store, &t->key) ||
 	    store_shares_values(t->store, &t->key))
 		return;
@@ -184,7 +183,7 @@ run_piece(const struct resp_call *call, struct resp_item *items, uint32_t n)
 	bool has_more = false;
 
 	if (read_items(call, items, n, copies)) {
-		commands[call->cmd->op].decide(call, items, n);
+		decide(call, items);
 		has_more = gather_has_more(items, n);
 		if (moves_value(items))
 			result = transfer_move(&items[1]);
@@ -212,7 +211,7 @@ run_transfer(const struct resp_call *call, uint32_t rank)
 		target_init(&t, call->conn, items[1].db, items[1].name);
 	else
 		target_of(&t, call, 1);
-	prepare_transfer(call->cmd->op, items);
+	prepare_transfer(call, items);
 	return run_piece(call, items, 2);
 }
 
@@ -255,12 +254,12 @@ long_copy_free(struct conn_report *report)
 }
 
 void
-resp_exec_gathered(const struct resp_call *call)
+gather_execute(const struct resp_call *call)
 {
 	struct long_copy *copy;
 	uint32_t rank;
 
-	if (commands[call->cmd->op].values != 1) {
+	if (!is_transfer(call)) {
 		run_other(call);
 		return;
 	}
@@ -300,7 +299,7 @@ gathering_read(struct resp_plan *p)
 	g->stage = STAGE_READ;
 	for (uint32_t i = 0; g->items != NULL && i < g->command->keys; i++)
 		step_add_read(p->txn, part_of(p, g->command, i), &g->items[i],
-		    gather_needs_value(g->command->op, i));
+		    gather_needs_value(&g->parsed.call, i));
 }
 
 void
@@ -366,7 +365,7 @@ gathering_advance(struct resp_plan *p)
 	if (g->stage == STAGE_READ && !g->failed)
 		gather_decide(&g->parsed.call, g->items, &g->reply);
 	if (g->stage == STAGE_PUT && g->failed)
-		gather_cancel(g->command->op, g->items, g->command->keys);
+		gather_cancel(&g->parsed.call, g->items, g->command->keys);
 	if (g->stage == STAGE_PUT && gather_has_more(g->items, g->command->keys)) {
 		txn_forget_reply(p->txn, g->items[0].value.len);
 		g->items[0].piece.rank = g->items[0].piece.next;
@@ -398,6 +397,6 @@ gathering_needs_round(const struct gathering *g)
 {
 	if (g->stage != STAGE_PUT)
 		return g->stage == STAGE_READ;
-	return gather_takes_back(g->command->op) || gather_has_more(g->items, g->command->keys) ||
+	return !is_transfer(&g->parsed.call) || gather_has_more(g->items, g->command->keys) ||
 	    next_stage(g, g->stage) != STAGE_NONE;
 }

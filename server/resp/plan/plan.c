@@ -119,7 +119,8 @@ runs_whole(const struct resp_plan *p, const struct planned *command)
 	for (uint32_t i = 1; i < command->keys; i++)
 		if (part_of(p, command, i) != part_of(p, command, 0))
 			return false;
-	return command->keys <= plan_whole_max(command->op) || is_gathered(command->op);
+	return command->keys <= plan_whole_max(command->op) ||
+	    resp_has_trait(command->op, TRAIT_GATHERED);
 }
 
 static void
@@ -137,7 +138,7 @@ add_steps(struct resp_plan *p, struct planned *command)
 			step_set_place(to, (enum convoy_place)command->place);
 		if (to != NULL)
 			(void)long_copy(to, slice_of(p->bytes.data + command->at, command->len));
-	} else if (is_gathered(command->op)) {
+	} else if (resp_has_trait(command->op, TRAIT_GATHERED)) {
 		gathering_begin(p, command);
 	} else {
 		split(p, command);
@@ -507,7 +508,8 @@ add_command(struct resp_plan *p, const struct resp_call *call, uint16_t dialect)
 		buffer_append(&p->bytes, call->cmd->resp.bytes);
 	}
 	if (unlikely(p->worker->flash != NULL))
-		p->needs_values |= command_needs_value(call->cmd) || is_gathered(command.op);
+		p->needs_values |=
+		    command_needs_value(call->cmd) || resp_has_trait(command.op, TRAIT_GATHERED);
 	p->pops |= command.pops != POPS_NOTHING;
 	if (!(call->row->flags & CMD_WRITE))
 		p->has_read = true;

@@ -62,8 +62,8 @@ void run_in_portions(const struct resp_call *call);
 
 /* ---------------------------------------------------------------- gather.c */
 
-/* Whether the command OP is one of gathered.h. */
-bool is_gathered(unsigned op);
+/* Executes a command with TRAIT_GATHERED whose keys are this node's, and locked. */
+resp_executor gather_execute;
 
 /* ---------------------------------------------------------------- step.c */
 

@@ -106,7 +106,7 @@ reply(struct conn *c, const struct lcs *lcs, const struct options *options, stru
 }
 
 void
-resp_gathered_lcs(const struct resp_call *call, struct resp_item *items, size_t n)
+resp_exec_lcs(const struct resp_call *call)
 {
 	static const char *const errors[] = {
 	    [LCS_TOO_LARGE] =
@@ -117,17 +117,16 @@ resp_gathered_lcs(const struct resp_call *call, struct resp_item *items, size_t 
 	const char *error = parse_options(call, &options);
 	struct lcs lcs = {0};
 
-	ASSERT(n == 2);
-	if (items[0].piece.type != STORE_STRING || items[1].piece.type != STORE_STRING)
+	if (call->items[0].piece.type != STORE_STRING || call->items[1].piece.type != STORE_STRING)
 		error = "ERR The specified keys must contain string values";
 	if (error == NULL)
-		error = errors[lcs_init(&lcs, items[0].value, items[1].value)];
+		error = errors[lcs_init(&lcs, call->items[0].value, call->items[1].value)];
 	if (error != NULL) {
 		resp_error(call->conn, "%s", error);
 	} else {
 		/* The table has a bit for each pair of bytes. */
-		progress_add(items[0].value.len * items[1].value.len / 8);
-		reply(call->conn, &lcs, &options, items[0].value);
+		progress_add(call->items[0].value.len * call->items[1].value.len / 8);
+		reply(call->conn, &lcs, &options, call->items[0].value);
 	}
 	lcs_fini(&lcs);
 }
