@@ -14,7 +14,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/client_share.c server/core/client_share.h \
 	server/core/counters.c server/core/counters.h \
 	server/core/dismiss.c server/core/dismiss.h \
-	server/core/durable.c server/core/durable.h \
+	server/core/durable.h server/core/shortcut.h server/core/switches.c \
 	server/core/endpoint.c server/core/endpoint.h \
 	server/core/errand.c server/core/errand.h \
 	server/core/finish.c server/core/finish.h \
@@ -56,5 +56,6 @@ server_core_libcore_a_SOURCES = \
 	server/core/tbl/durable_rules.h \
 	server/core/tbl/health.h \
 	server/core/tbl/latencies.h \
+	server/core/tbl/shortcuts.h \
 	server/core/tbl/slow_places.h
 EXTRA_DIST += server/core/README.md

@@ -10,6 +10,7 @@
 #include "server/command/keys.h"
 #include "server/command/lifetime.h"
 #include "server/core/compat.h"
+#include "server/core/shortcut.h"
 #include "server/exec/read_loop.h"
 #include "server/exec/step.h"
 #include "server/resp/guards.h"
@@ -506,7 +507,7 @@ resp_fast_path(struct conn *c, struct slice *input)
 
 	if (input->len < RESP_PLAIN_MIN || unlikely(c->session == NULL))
 		return false;
-	if (!resp_path_is_open(c, FAST_RESP_PLAIN, FAST_INPUT))
+	if (SHORTCUT_IS_OFF(FAST) || !resp_path_is_open(c, FAST_RESP_PLAIN, FAST_INPUT))
 		return short_run(c, input);
 	if (unlikely(c->session->special != 0) && c->worker->cluster != NULL)
 		return run_slot_commands(c, input);

@@ -13,6 +13,7 @@
 #include "server/command/gate.h"
 #include "server/core/barrier.h"
 #include "server/core/compat.h"
+#include "server/core/shortcut.h"
 #include "server/forward/route.h"
 #include "server/forward/sync.h"
 #include "server/replicate/prefetch.h"
@@ -274,7 +275,7 @@ txn_lock_at_once(struct txn *t)
 	unsigned uses = 0;
 	struct part *p;
 
-	if (!is_plain(t) || barrier_delays(w))
+	if (SHORTCUT_IS_OFF(LOCK_AT_ONCE) || !is_plain(t) || barrier_delays(w))
 		return false;
 	for (size_t i = 0; i < txn_key_count(t); i++)
 		uses |= txn_key_at(t, i)->use;

@@ -4,6 +4,7 @@
 #include "server/core/compat.h"
 #include "server/core/durable.h"
 #include "server/core/logins.h"
+#include "server/core/shortcut.h"
 #include "server/link/link.h"
 #include "server/resp/convoy/write_convoy_impl.h"
 #include "server/resp/guards.h"
@@ -159,7 +160,7 @@ convoy_may_lead(const struct resp_call *call)
 	const struct store_key *key = call->key;
 	struct conn *c = call->conn;
 
-	if (!is_for_plan(call) || !call_writes(call) ||
+	if (SHORTCUT_IS_OFF(WRITE_CONVOY) || !is_for_plan(call) || !call_writes(call) ||
 	    (call->cmd->resp.is_last && txn_may_start(c)))
 		return false;
 	if (convoy_may_block(call) && !may_be_attempted(call))
@@ -188,7 +189,8 @@ takes_blocks(const struct conn *c)
 bool
 convoy_block_may_lead(const struct conn *c)
 {
-	return !c->inner && resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE) && takes_blocks(c);
+	return !SHORTCUT_IS_OFF(WRITE_CONVOY) && !c->inner &&
+	    resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE) && takes_blocks(c);
 }
 
 static struct slice
@@ -441,6 +443,7 @@ convoy_take_members(struct conn *c, struct write_convoy *v)
 		return false;
 	/* Without receipts, single commands are forwarded, and so need no lanes. */
 	s.keeps_order = !v->has_leading_block && !(v->may_be_passed && receipts_are_on(c));
+	s.keeps_order |= SHORTCUT_IS_OFF(LANES);
 	s.takes_any = all_nodes_take_any(c->worker);
 	s.takes_blocks = takes_blocks(c);
 	if (v->has_leading_block && !s.takes_blocks)

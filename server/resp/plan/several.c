@@ -13,6 +13,7 @@
 #include "server/core/durable.h"
 #include "server/core/outq_edit.h"
 #include "server/core/report.h"
+#include "server/core/shortcut.h"
 #include "server/link/cluster.h"
 #include "server/push/notify.h"
 #include "server/replicate/wait.h"
@@ -96,7 +97,7 @@ run_unlocked(const struct resp_call *call, uint32_t n)
 	uint64_t stamp, begun;
 
 	if ((op != OP_RESP_EXISTS && op != OP_RESP_TOUCH) || n > UNLOCKED_KEYS_MAX ||
-	    (notify_flags(w->server) & NOTIFY_CLASS_MISS) ||
+	    SHORTCUT_IS_OFF(RUN_UNLOCKED) || (notify_flags(w->server) & NOTIFY_CLASS_MISS) ||
 	    !store_stamp_take(w->store, call->prepared, n, &stamp))
 		return false;
 	start = outq_mark(&c->out);
@@ -252,7 +253,8 @@ run_at_once(const struct resp_call *call)
 
 	if (resp_is_program(call) && !pop_suits_one_turn(call) && !program_needs_no_commands(call))
 		return false;
-	if (n > PLAN_WHOLE_MAX || c->worker->server->source != NULL ||
+	if (SHORTCUT_IS_OFF(RUN_AT_ONCE) || n > PLAN_WHOLE_MAX ||
+	    c->worker->server->source != NULL ||
 	    ((call->row->flags & CMD_WRITE) && (!gate_is_open(c->worker) || !txn_may_start(c))) ||
 	    moves_between_groups(call, resp_db(c)))
 		return false;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "server/core/shortcut.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/impl.h"
 #include "server/resp/keys/databases.h"
@@ -483,7 +484,7 @@ bool
 frame_run_ahead(struct program_frame *f)
 {
 	ASSERT(f->stage == FRAME_RESUMES && f->words > 0);
-	if (f->command.failed || turn_is_over(f->context))
+	if (SHORTCUT_IS_OFF(RUN_AHEAD) || f->command.failed || turn_is_over(f->context))
 		return false;
 	issue(f);
 	f->awaits_round =

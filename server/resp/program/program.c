@@ -6,6 +6,7 @@
 #include "server/command/authorize.h"
 #include "server/core/logins.h"
 #include "server/core/outq_edit.h"
+#include "server/core/shortcut.h"
 #include "server/core/worker.h"
 #include "server/resp/item.h"
 #include "server/resp/program/frame.h"
@@ -24,6 +25,8 @@ program_needs_no_commands(const struct resp_call *call)
 {
 	const unsigned op = call->cmd->op, group = call->row->group;
 
+	if (SHORTCUT_IS_OFF(PROGRAM_AT_ONCE))
+		return false;
 	if (group == RESP_GROUP_BITMAP || group == RESP_GROUP_HYPERLOGLOG)
 		return resp_key_count(call) <= AT_ONCE_KEYS_MAX;
 	if (group == RESP_GROUP_SET || group == RESP_GROUP_SORTED_SET)

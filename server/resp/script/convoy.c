@@ -11,6 +11,7 @@
 #include "auth/users.h"
 #include "base/key_name.h"
 #include "server/command/routes.h"
+#include "server/core/shortcut.h"
 #include "server/resp/function/function.h"
 #include "server/resp/guards.h"
 #include "server/resp/impl.h"
@@ -266,7 +267,7 @@ script_run(const struct resp_call *call)
 		resp_execute(call);
 		return;
 	}
-	if (call->key == NULL || call->cmd->used > CONVOY_BYTES ||
+	if (SHORTCUT_IS_OFF(SCRIPT_CONVOY) || call->key == NULL || call->cmd->used > CONVOY_BYTES ||
 	    (call->cmd->resp.is_last && txn_may_start(c)) ||
 	    !resp_path_is_open(c, FAST_CONVOY, FAST_NONE) || (v = malloc(sizeof(*v))) == NULL) {
 		run_as_plan(call);

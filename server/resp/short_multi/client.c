@@ -15,6 +15,7 @@
 #include "server/core/compat.h"
 #include "server/core/durable.h"
 #include "server/core/logins.h"
+#include "server/core/shortcut.h"
 #include "server/forward/order.h"
 #include "server/resp/acl/acl.h"
 #include "server/resp/guards.h"
@@ -298,7 +299,7 @@ short_run(struct conn *c, struct slice *input)
 
 	if (was_open ? !has_just_begun(c->session) : !take_command(&rest, MULTI))
 		return false;
-	if (!resp_path_is_open(c, FAST_SHORT_MULTI, FAST_INPUT))
+	if (SHORTCUT_IS_OFF(SHORT_MULTI) || !resp_path_is_open(c, FAST_SHORT_MULTI, FAST_INPUT))
 		return false;
 	if (conn_user(c) != NULL) {
 		r.rules = conn_user(c)->rules;

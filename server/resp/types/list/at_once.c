@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "server/core/shortcut.h"
 #include "server/resp/tally.h"
 #include "server/resp/types/attempt.h"
 #include "server/resp/types/list/list.h"
@@ -262,8 +263,8 @@ pop_first(const struct resp_call *call, const struct pop_args *args)
 bool
 pop_suits_one_turn(const struct resp_call *call)
 {
-	return (call->row->traits & TRAIT_ONE_TURN) && call->key != NULL &&
-	    resp_key_count(call) <= KEYS_MAX;
+	return !SHORTCUT_IS_OFF(LIST_AT_ONCE) && (call->row->traits & TRAIT_ONE_TURN) &&
+	    call->key != NULL && resp_key_count(call) <= KEYS_MAX;
 }
 
 static enum pop_result
