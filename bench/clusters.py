@@ -12,10 +12,10 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Awaitable, Callable
-from contextlib import AbstractContextManager
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AbstractContextManager, ExitStack
 from pathlib import Path
-from typing import IO, Any, Protocol, TypeVar
+from typing import IO, Any, NoReturn, Protocol, TypeVar
 
 import benchlib
 
@@ -334,6 +334,42 @@ class Ringcache(Cluster):
 
     async def give_back(self, node: int) -> None:
         await until(self.is_whole, f"node {node} that has its keys back")
+
+
+class DurableRingcache(Ringcache):
+    def command(self, node: int) -> list[str]:
+        return [*super().command(node), "--durable", f"--data-dir={self.directory}/n{node}"]
+
+
+class ThreeNodes:
+    """A cluster with the face of a benchlib.Server. Clients connect to its first node."""
+
+    name = "cluster"
+
+    def __init__(self, bench: benchlib.Bench, memory: int, stack: ExitStack, more: Sequence[str] = (), is_durable: bool = False) -> None:
+        directory = stack.enter_context(tempfile.TemporaryDirectory())
+        kind = DurableRingcache if is_durable else Ringcache
+        self.cluster = kind(Pinned(bench.server_cores), directory, bench.build, ["-t", "1", "-m", str(memory), "--scripts", *more])
+        stack.callback(self.cluster.stop)
+        for node in self.cluster.nodes:
+            self.cluster.start(node)
+        try:
+            asyncio.run(self.cluster.found())
+        except Stuck as stuck:
+            self.give_up(str(stuck))
+        self.pids = [process.pid for process in self.cluster.processes.values()]
+        self.port, self.pid = self.cluster.ports[1], self.pids[0]
+
+    def give_up(self, why: str) -> NoReturn:
+        sys.exit(f"{self.name}: {why}\n{self.cluster.output()}")
+
+    def stats(self, name: str) -> list[dict[str, str]]:
+        return asyncio.run(self.cluster.stats(name))
+
+    def keys(self, owners: list[int]) -> list[str]:
+        """One key for each node in OWNERS, of which that node is the primary."""
+        candidates = (f"key:{n}" for n in range(1000))
+        return [next(key for key in candidates if asyncio.run(self.cluster.owner(key)) == owner) for owner in owners]
 
 
 # ---------------------------------------------------------------- redis-server

@@ -1,14 +1,19 @@
-"""bench/command_workloads.py: reads tbl/commands.txt and tbl/unequal.txt, and makes the keys and requests of bench/commands."""
+"""bench/command_workloads.py: reads tbl/commands.txt and tbl/unequal.txt, and makes and sends the requests of bench/commands."""
 
 import functools
 import hashlib
 import random
 import re
+import socket
 import sys
+import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+
+from benchlib import Server, cpu_seconds
+from clusters import ThreeNodes
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "t" / "lib"))
 from resp import Error, Resp, encode  # noqa: E402
@@ -16,6 +21,7 @@ from resp import Error, Resp, encode  # noqa: E402
 TABLE = Path(__file__).resolve().parent / "tbl" / "commands.txt"
 UNEQUAL = TABLE.with_name("unequal.txt")
 CONTAINERS = {"memory", "object", "xgroup", "xinfo"}
+PING, PONG = b"*1\r\n$4\r\nPING\r\n", b"+PONG\r\n"
 
 READ = "for _, key in ipairs(%s) do redis.call('GET', key) end return 1"
 SCRIPT, UNDECLARED = READ % "KEYS", READ % "ARGV"
@@ -44,6 +50,40 @@ class Cell:
 
 
 SIZES = [Size("small", 10, 10, 2, 3.2, 16, 20), Size("large", 1000, 1000, 100, 125, 4, 20)]
+
+
+class Target:
+    """Servers, and a client at each of PORTS."""
+
+    def __init__(self, server: Server | ThreeNodes, ports: list[int]) -> None:
+        self.server = server
+        self.clients = [Resp(port) for port in ports]
+        self.buffer = bytearray(1 << 20)
+
+    def read_to_pong(self, connection: socket.socket) -> None:
+        tail = b""
+        while not tail.endswith(PONG):
+            if not (count := connection.recv_into(self.buffer)):
+                self.server.give_up("closed a connection")
+            if not tail and self.buffer.startswith(b"-"):
+                self.server.give_up(f"replied with {self.buffer[:min(count, 200)]!r}")
+            tail = tail[-len(PONG):] + self.buffer[max(0, count - len(PONG)):count]
+
+    def cpu(self) -> float:
+        return sum(map(cpu_seconds, self.server.pids))
+
+    def measure(self, requests: list[bytes], seconds: float) -> float:
+        """Microseconds of CPU time per pipeline. A PING ends each, so that its replies need no parsing."""
+        pipelines = [request + PING for request in requests]
+        before, end, count = self.cpu(), time.monotonic() + seconds, 0
+        while count == 0 or time.monotonic() < end:
+            for client, pipeline in zip(self.clients, pipelines):
+                client.socket.sendall(pipeline)
+            for client in self.clients[:len(pipelines)]:
+                self.read_to_pong(client.socket)
+            count += len(pipelines)
+        time.sleep(0.002)  # the kernel updates the CPU time when the server sleeps
+        return (self.cpu() - before) * 1e6 / count
 
 
 def read_table() -> tuple[dict[str, str], set[str]]:
@@ -147,10 +187,8 @@ def execute(client: Resp, commands: list[Command]) -> list[Any]:
     return replies
 
 
-def connect(port: int, count: int) -> list[Resp]:
-    clients = [Resp(port) for _ in range(count)]
-    execute(clients[0], [["SCRIPT", "LOAD", SCRIPT], ["SCRIPT", "LOAD", UNDECLARED], ["FUNCTION", "LOAD", "REPLACE", LIBRARY]])
-    return clients
+def load_scripts(client: Resp) -> None:
+    execute(client, [["SCRIPT", "LOAD", SCRIPT], ["SCRIPT", "LOAD", UNDECLARED], ["FUNCTION", "LOAD", "REPLACE", LIBRARY]])
 
 
 def prepare(clients: list[Resp], line: str, size: Size) -> list[bytes]:
