@@ -15,5 +15,6 @@ server_command_libcommand_a_SOURCES = \
 	server/command/needs_value.c server/command/needs_value.h \
 	server/command/outcome.c server/command/outcome.h \
 	server/command/routes.h \
+	server/command/write_scope.h \
 	server/command/tbl/outcomes.h
 EXTRA_DIST += server/command/README.md

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "items/group.h"
 #include "server/command/await.h"
 #include "server/command/gate.h"
 #include "server/command/needs_value.h"
 #include "server/command/routes.h"
+#include "server/command/write_scope.h"
 #include "server/core/durable.h"
 #include "server/core/outq_edit.h"
 #include "server/core/report.h"
@@ -158,17 +158,17 @@ run_locked(const struct resp_call *call, struct store_lock *locks, uint32_t n, b
 	bool ran = false;
 
 	if (key_wait_begin(w, &wait)) {
-		struct store_claim *outer = store_claim_enter(w->store, &wait.claim);
-		struct change_group group = {0}, *outer_group = change_group_enter(&group);
+		struct change_group group = {0};
+		struct write_scope scope = {.claim = &wait.claim,
+		    .group = &group,
+		    .access =
+			resp_adds_data(call->cmd->op) ? RESERVE_ACCESS_PART : RESERVE_ACCESS_ALL,
+		    .ends_group = true};
 
+		write_scope_enter(&scope, w->store);
 		store_claim_stop_expiry(&wait.claim, worker_clock_ms(w));
-		write_reserve_access =
-		    resp_adds_data(call->cmd->op) ? RESERVE_ACCESS_PART : RESERVE_ACCESS_ALL;
 		ran = execute_locked(call, &wait.claim, tears);
-		write_reserve_access = RESERVE_ACCESS_NONE;
-		change_group_leave(outer_group);
-		change_group_end(&group);
-		store_claim_leave(outer);
+		write_scope_leave(&scope);
 	}
 	key_wait_end(&wait);
 	return ran;
