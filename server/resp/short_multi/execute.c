@@ -3,11 +3,11 @@
  * Nothing here can pause. So the work is estimated first, when the keys are locked, from the sizes of
  * the values that the commands may go through.
  */
-#include "items/group.h"
 #include "server/command/await.h"
 #include "server/command/gate.h"
 #include "server/command/needs_value.h"
 #include "server/command/room.h"
+#include "server/command/write_scope.h"
 #include "server/core/compat.h"
 #include "server/resp/plan/several.h"
 #include "server/resp/short_multi/impl.h"
@@ -96,12 +96,10 @@ execute_commands(struct conn *c, const struct short_txn *t)
 	for (unsigned i = 0; i < t->count; i++) {
 		if (!resp_call_init_hashed(&call, c, &t->commands[i], &t->keys[i]))
 			continue;
-		write_reserve_access =
-		    (uint8_t)(short_writes_key(t, i) ? t->access : RESERVE_ACCESS_PART);
+		write_scope_next_command(short_writes_key(t, i) && t->access == RESERVE_ACCESS_ALL);
 		step_execute(&call);
 		resp_call_fini(&call);
 	}
-	write_reserve_access = RESERVE_ACCESS_NONE;
 	ASSERT(c->state == CONN_COMMANDS);
 }
 
@@ -109,24 +107,21 @@ bool
 short_execute(struct conn *c, const struct short_txn *t, bool must_run)
 {
 	struct store_claim *claim = store_claim_entered();
-	struct change_group group = {0}, *outer;
+	struct change_group group = {0};
+	struct write_scope scope = {.group = &group, .ends_group = true};
 	struct worker *w = c->worker;
-	uint64_t now;
 
 	ASSERT(claim != NULL && claim->count >= t->count);
 	if (!must_run && may_take_long(w->store, t))
 		return false;
-	now = worker_clock_ms(w);
-	store_claim_stop_expiry(claim, now);
-	store_clock_hold(now);
+	scope.now_ms = worker_clock_ms(w);
+	store_claim_stop_expiry(claim, scope.now_ms);
 	c->slicing = SLICING_NONE;
 	c->session->is_amid_reply = true;
-	outer = change_group_enter(&group);
+	write_scope_enter(&scope, w->store);
 	execute_commands(c, t);
-	change_group_leave(outer);
-	change_group_end(&group);
+	write_scope_leave(&scope);
 	c->session->is_amid_reply = false;
-	store_clock_hold(0);
 	await_blocked_clients(c, claim);
 	return true;
 }
@@ -151,7 +146,7 @@ short_lock_and_execute(struct conn *c, const struct short_txn *t, bool must_run)
 	    .only_reads = !t->writes,
 	    .is_lone = t->count == 1};
 	struct store *st = c->worker->store;
-	struct store_claim *outer;
+	struct write_scope scope = {.claim = &claim};
 	bool has_run;
 
 	for (unsigned i = 0; i < t->count; i++)
@@ -162,9 +157,9 @@ short_lock_and_execute(struct conn *c, const struct short_txn *t, bool must_run)
 		store_claim_end(st, &claim);
 		return false;
 	}
-	outer = store_claim_enter(st, &claim);
+	write_scope_enter(&scope, st);
 	has_run = short_execute(c, t, must_run);
-	store_claim_leave(outer);
+	write_scope_leave(&scope);
 	store_claim_end(st, &claim);
 	return has_run;
 }
