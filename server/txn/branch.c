@@ -38,6 +38,7 @@ verdict_outcome(enum verdict verdict)
 {
 	static const enum outcome_kind outcomes[] = {
 #define VERDICT(symbol, outcome, retry, ran) OUTCOME_##outcome,
+#include "server/command/write_scope.h"
 #include "server/txn/tbl/verdicts.h"
 #undef VERDICT
 	};
@@ -284,12 +285,13 @@ static void
 run_slice(struct branch *b)
 {
 	struct worker *w = b->worker;
+	struct write_scope scope = {
+	    .group = &b->group, .now_ms = b->now_ms, .access = RESERVE_ACCESS_PART};
 	size_t bytes = 0;
 
 	b->has_run = true;
 	branch_set_half_done(b, b->writes);
-	write_reserve_access = RESERVE_ACCESS_PART;
-	store_clock_hold(b->now_ms);
+	write_scope_enter(&scope, w->store);
 	(void)worker_clock_ms(w);
 	if (unlikely(b->has_begun) && b->conn->state != CONN_REPORT)
 		begin_reply(b);
@@ -301,8 +303,7 @@ run_slice(struct branch *b)
 			break;
 		bytes += REPLY_WEIGHT * continue_reply(b);
 	}
-	write_reserve_access = RESERVE_ACCESS_NONE;
-	store_clock_hold(0);
+	write_scope_leave(&scope);
 	(void)worker_clock_ms(w);
 }
 
@@ -320,21 +321,17 @@ branch_step(struct branch *b, txn_step_function *execute, const void *context, s
 	struct worker *w = b->worker;
 	const uint64_t now_ms = w->now_ms;
 	struct outq *out = &b->conn->out;
-	struct change_group *group;
-	struct store_claim *outer;
+	struct write_scope scope = {
+	    .claim = &b->wait.claim, .group = &b->group, .now_ms = b->now_ms};
 
 	b->ops->running(b);
-	outer = store_claim_enter(w->store, &b->wait.claim);
-	group = change_group_enter(&b->group);
+	write_scope_enter(&scope, w->store);
 	branch_set_half_done(b, b->writes);
-	store_clock_hold(w->now_ms = b->now_ms);
+	w->now_ms = b->now_ms;
 	b->conn->slicing = SLICING_LOCKED;
 	execute(b->conn, context);
-	write_reserve_access = RESERVE_ACCESS_NONE;
-	store_clock_hold(0);
 	w->now_ms = now_ms;
-	change_group_leave(group);
-	store_claim_leave(outer);
+	write_scope_leave(&scope);
 	b->has_begun = b->conn->state == CONN_REPORT || out->broken || !outq_is_plain(out) ||
 	    outq_bytes(out) > OUTQ_BLOCK || outq_bytes(out) == 0;
 	if (b->has_begun)
@@ -379,7 +376,7 @@ must_finish(struct branch *b)
 static enum verdict
 work(struct branch *b)
 {
-	struct store_claim *outer;
+	struct write_scope scope = {.claim = &b->wait.claim};
 	enum verdict verdict = VERDICT_OK;
 
 	if (b->lingers)
@@ -387,20 +384,16 @@ work(struct branch *b)
 	if ((!owns_keys(b) && !must_finish(b)) || branch_delays_move(b) || b->is_unsecured)
 		return b->has_run ? VERDICT_CUT_SHORT : VERDICT_MOVED;
 	b->ops->running(b);
-	outer = store_claim_enter(b->worker->store, &b->wait.claim);
+	write_scope_enter(&scope, b->worker->store);
 	if (b->state == BRANCH_WAITING)
 		verdict = branch_make_conn(b) ? admit(b) : VERDICT_NO_MEMORY;
 	b->state = BRANCH_RUNNING;
-	if (verdict == VERDICT_OK && has_more(b)) {
-		struct change_group *group = change_group_enter(&b->group);
-
+	if (verdict == VERDICT_OK && has_more(b))
 		run_slice(b);
-		change_group_leave(group);
-	}
 	if (verdict == VERDICT_OK && ((b->asked & ASK_END) || b->secures) &&
 	    b->worker->gates_writes && b->worker->cluster != NULL && !has_more(b))
 		branch_restate_keys(b);
-	store_claim_leave(outer);
+	write_scope_leave(&scope);
 	if (verdict != VERDICT_OK)
 		return verdict;
 	if (b->has_run && !owns_keys(b) && !must_finish(b))

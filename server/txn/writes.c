@@ -1,5 +1,6 @@
 /* server/txn/writes.c: what a branch does for the keys that it may write, before and after its steps. */
 #include "server/command/gate.h"
+#include "server/command/write_scope.h"
 #include "server/core/barrier.h"
 #include "server/core/compat.h"
 #include "server/core/protocol.h"
@@ -108,11 +109,12 @@ branch_gate_verdict(const struct branch *b)
 void
 branch_restate_keys(struct branch *b)
 {
-	struct change_group *group = change_group_enter(&b->group);
+	struct write_scope scope = {.group = &b->group};
 	struct branch_key k;
 
+	write_scope_enter(&scope, b->worker->store);
 	for (struct slice keys = b->keys; branch_take_key(b, &keys, &k);)
 		if ((k.use & (USE_WRITES | USE_GUARD)) == USE_WRITES)
 			restate_unchanged(b->worker->cluster->replicate, &k.key, b->position);
-	change_group_leave(group);
+	write_scope_leave(&scope);
 }

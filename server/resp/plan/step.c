@@ -27,6 +27,7 @@
 
 #include "base/key_name.h"
 #include "cluster/key_encode.h"
+#include "server/command/write_scope.h"
 #include "server/core/logins.h"
 #include "server/push/notify.h"
 #include "server/resp/impl.h"
@@ -377,10 +378,8 @@ run_local_step(struct conn *c, const void *context)
 	c->dialect = call.conn->dialect;
 	call.conn = c;
 	call.cmd->resp.call = &call;
-	write_reserve_access =
-	    (call.row->flags & CMD_WRITE) && step->programs->access == RESERVE_ACCESS_ALL
-	    ? RESERVE_ACCESS_ALL
-	    : RESERVE_ACCESS_PART;
+	write_scope_next_command(
+	    (call.row->flags & CMD_WRITE) && step->programs->access == RESERVE_ACCESS_ALL);
 	tracking_writer = step->programs->tokens.writer;
 	step_execute(&call);
 	tracking_writer = outer;
@@ -483,8 +482,7 @@ run_step(struct conn *c, struct slice step)
 	if (step.len >= STEP_HEAD &&
 	    kind_of(step) <= (conn_front(c)->for_sidecar ? STEP_COMMAND : STEP_CHANGE)) {
 		c->dialect = dialect_of(step) & (uint16_t)~RESP_DIALECT_REMOVES;
-		write_reserve_access =
-		    head[1] & RESP_DIALECT_REMOVES ? RESERVE_ACCESS_ALL : RESERVE_ACCESS_PART;
+		write_scope_next_command(head[1] & RESP_DIALECT_REMOVES);
 		if (kinds[kind_of(step)](c, slice_of(step.ptr + STEP_HEAD, step.len - STEP_HEAD)))
 			return;
 	}
