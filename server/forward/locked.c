@@ -5,8 +5,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "items/group.h"
 #include "server/command/await.h"
+#include "server/command/write_scope.h"
 #include "server/core/barrier.h"
 #include "server/core/durable.h"
 #include "server/core/logins.h"
@@ -170,18 +170,17 @@ static void
 run(struct locked *r)
 {
 	struct worker *w = link_worker(r->link);
-	struct store_claim *outer = store_claim_enter(w->store, &r->wait.claim);
-	const uint64_t before = replicate_position(w->cluster->replicate);
+	struct write_scope scope = {
+	    .claim = &r->wait.claim, .group = r->conn != NULL ? &r->group : NULL};
+	uint64_t before;
 
+	write_scope_enter(&scope, w->store);
+	before = replicate_position(w->cluster->replicate);
 	if (link_up(r->link))
 		replicate_track_link(r->link);
 	if (r->conn != NULL) {
-		struct change_group *group = change_group_enter(&r->group);
-
 		report_advance(r->conn);
-		change_group_leave(group);
-		if (!is_unfinished(r))
-			change_group_end(&r->group);
+		scope.ends_group = !is_unfinished(r);
 	} else {
 		r->position = before;
 		answerer_of(r->link)->granted = r;
@@ -189,8 +188,8 @@ run(struct locked *r)
 			link_break(r->link, "received an unexpected frame");
 		answerer_of(r->link)->granted = NULL;
 	}
+	write_scope_leave(&scope);
 	r->has_written |= replicate_position(w->cluster->replicate) != before;
-	store_claim_leave(outer);
 }
 
 /* Whether R, a held reply, goes on to wait for another key. It holds no key while it waits, as in
