@@ -1,5 +1,6 @@
 /* server/txn/branch.c: see branch.h. */
 #include "server/txn/branch.h"
+#include "server/command/write_scope.h"
 
 #include <endian.h>
 #include <stddef.h>
@@ -38,7 +39,6 @@ verdict_outcome(enum verdict verdict)
 {
 	static const enum outcome_kind outcomes[] = {
 #define VERDICT(symbol, outcome, retry, ran) OUTCOME_##outcome,
-#include "server/command/write_scope.h"
 #include "server/txn/tbl/verdicts.h"
 #undef VERDICT
 	};
