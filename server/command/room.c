@@ -92,6 +92,30 @@ write_effect_of(struct worker *w, const struct command *cmd, const struct store_
 	return room_is_small_hash(w, key) ? WRITE_UPDATES : WRITE_ADDS;
 }
 
+/* The first write decides. If that only tidies, what it removes may not exist, so a later addition
+ * counts as an update. A script judges its own room, so a write behind it only adds a condition. */
+void
+room_need_add(
+    struct room_need *n, struct worker *w, const struct command *cmd, const struct store_key *key)
+{
+	if (resp_row(cmd->op)->group == RESP_GROUP_SCRIPTING) {
+		n->has_script = true;
+		return;
+	}
+	if (!n->has_plain_write)
+		n->effect = write_effect_of(w, cmd, key);
+	else if (!n->only_tidies)
+		return;
+	else if (resp_adds_data(cmd->op))
+		n->effect = WRITE_UPDATES;
+	if (n->effect != WRITE_REMOVES)
+		n->access = RESERVE_ACCESS_PART;
+	else if (!n->has_script && !n->has_plain_write)
+		n->access = RESERVE_ACCESS_ALL;
+	n->has_plain_write = true;
+	n->only_tidies = resp_has_trait(cmd->op, TRAIT_TIDIES);
+}
+
 enum pool_room
 room_for_key(struct worker *w, const struct store_key *key, bool anywhere)
 {

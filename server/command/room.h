@@ -51,6 +51,26 @@ room_admits(enum pool_room room, enum write_effect kind)
 	    (kind != WRITE_ADDS && room == POOL_ROOM_FULL);
 }
 
+/* The room that a transaction of Redis commands needs. Zero it at first. */
+struct room_need {
+	bool has_script;      /* one that may write */
+	bool has_plain_write; /* one that is not a script; otherwise EFFECT has no meaning */
+	bool only_tidies;     /* all plain writes so far have TRAIT_TIDIES */
+	enum write_effect effect;
+	enum reserve_access access;
+};
+
+/* Adds the next write of a transaction. Only the first plain write needs its KEY, as for
+ * write_effect_of. */
+void room_need_add(
+    struct room_need *n, struct worker *w, const struct command *cmd, const struct store_key *key);
+
+static inline bool
+room_need_is_update(const struct room_need *n)
+{
+	return n->effect == WRITE_UPDATES || n->effect == WRITE_MAY_UPDATE;
+}
+
 /* The access for CMD as a single command. Without any, it is refused only if its allocation fails. */
 enum reserve_access room_for_command(
     struct worker *w, const struct command *cmd, const struct store_key *key);

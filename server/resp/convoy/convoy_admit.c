@@ -158,16 +158,18 @@ admit_command(struct resp_plan *p)
 /* What the writes of a block need, and what they find. */
 struct block_room {
 	struct room_need need;
-	bool writes;
 	enum pool_room worst;
 	struct first_key fullest; /* a key that has this room, unless it is POOL_ROOM_FREE */
 };
 
 static void
-note_keys(struct block_room *b, const struct resp_call *call)
+note_write(struct block_room *b, const struct resp_call *call)
 {
 	char buffer[STORE_KEY_MAX];
 
+	room_need_add(&b->need, call->conn->worker, call->cmd, call->key);
+	if (!write_reserve_is_needed(call->conn->worker->store))
+		return;
 	for (uint32_t i = 0; i < stored_key_count(call); i++) {
 		const struct store_key key = key_of(call, i, buffer);
 		enum pool_room room;
@@ -179,22 +181,6 @@ note_keys(struct block_room *b, const struct resp_call *call)
 			first_key_set(&b->fullest, &key);
 		}
 	}
-}
-
-static void
-note_write(struct block_room *b, const struct resp_call *call)
-{
-	const bool is_plain = call->row->group != RESP_GROUP_SCRIPTING;
-	struct worker *w = call->conn->worker;
-
-	if (is_plain && b->need.has_plain_write)
-		room_need_add_later(&b->need, call->cmd->op);
-	else if (is_plain)
-		room_need_add_first(
-		    &b->need, call->cmd->op, write_effect_of(w, call->cmd, call->key), b->writes);
-	b->writes = true;
-	if (write_reserve_is_needed(w->store))
-		note_keys(b, call);
 }
 
 /* The SELECT of a refused block has no effect, but the later members were planned with it. */

@@ -522,23 +522,6 @@ add_command(struct resp_plan *p, const struct resp_call *call, uint16_t dialect)
 	p->keys += command.keys;
 }
 
-/* CALL is the first write of P that is not a script. */
-static void
-note_first_write(struct resp_plan *p, const struct resp_call *call, unsigned db)
-{
-	char buffer[STORE_KEY_MAX];
-	const struct slice name = stored_key_name(call, db, 0, buffer);
-	const struct store_key key = store_key(p->worker->store, name.ptr, name.len);
-	const enum write_effect kind = write_effect_of(p->worker, call->cmd, &key);
-
-	room_need_add_first(&p->need, call->cmd->op, kind, p->writes);
-	p->may_update = kind == WRITE_MAY_UPDATE;
-	if (p->may_update)
-		p->first_write = command_count(p) - 1;
-	if (kind == WRITE_ADDS)
-		txn_require_room(p->txn);
-}
-
 void
 resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint16_t dialect)
 {
@@ -560,14 +543,12 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint16_t dialec
 		p->commands.failed |= !program_context_init(&p->programs, p->client, p->txn);
 	if (call->cmd->op == OP_RESP_SORT || call->cmd->op == OP_RESP_SORT_RO)
 		sort_declare(call, p->txn, resp_dialect_db(dialect));
+	if (call->row->group == RESP_GROUP_SCRIPTING)
+		script_declare(call, p->txn, resp_dialect_db(dialect));
 	if (unlikely(is_receipt))
 		receipt_declare(p, call);
-	else if (call->row->group == RESP_GROUP_SCRIPTING)
-		script_declare(call, p->txn, resp_dialect_db(dialect));
-	else if ((call->row->flags & CMD_WRITE) && !p->need.has_plain_write && call->key != NULL)
-		note_first_write(p, call, resp_dialect_db(dialect));
 	else if (call->row->flags & CMD_WRITE)
-		room_need_add_later(&p->need, call->cmd->op);
+		plan_note_write(p, call, resp_dialect_db(dialect));
 	for (uint32_t i = 0; i < stored_key_count(call); i++)
 		txn_add_key(p->txn, stored_key_name(call, resp_dialect_db(dialect), i, name),
 		    resp_row_writes_key(call->row, i));

@@ -38,15 +38,6 @@ struct gathering {
 	struct stored_call parsed; /* the last member; not zeroed */
 };
 
-/* The room that a plan, or a block of a convoy, needs: see command/room.h. Its first write decides,
- * unless that only tidies. A script judges its own room, so a write behind it only adds a condition. */
-struct room_need {
-	bool has_plain_write; /* one that is not a script; otherwise EFFECT has no meaning */
-	bool only_tidies;
-	enum write_effect effect;
-	enum reserve_access access;
-};
-
 struct resp_plan {
 	struct worker *worker;
 	struct conn *client; /* NULL: it has gone, and the plan frees itself */
@@ -149,38 +140,6 @@ plan_count(const struct resp_plan *p, size_t n)
 	    p->begun, 1);
 }
 
-/* OP, which has this EFFECT, is the first plain write of N. */
-static inline void
-room_need_add_first(struct room_need *n, unsigned op, enum write_effect effect, bool follows_script)
-{
-	n->has_plain_write = true;
-	n->only_tidies = resp_has_trait(op, TRAIT_TIDIES);
-	n->effect = effect;
-	if (effect != WRITE_REMOVES)
-		n->access = RESERVE_ACCESS_PART;
-	else if (!follows_script)
-		n->access = RESERVE_ACCESS_ALL;
-}
-
-/* OP is a later one. What is tidied away may not exist, so adding next counts as an update. */
-static inline void
-room_need_add_later(struct room_need *n, unsigned op)
-{
-	if (!n->only_tidies)
-		return;
-	n->only_tidies = resp_has_trait(op, TRAIT_TIDIES);
-	if (!resp_adds_data(op))
-		return;
-	n->effect = WRITE_UPDATES;
-	n->access = RESERVE_ACCESS_PART;
-}
-
-static inline bool
-room_need_is_update(const struct room_need *n)
-{
-	return n->effect == WRITE_UPDATES || n->effect == WRITE_MAY_UPDATE;
-}
-
 /* P starts whatever room its first write finds. */
 static inline void
 plan_forgo_room(struct resp_plan *p)
@@ -217,6 +176,9 @@ void step_lend_staged(struct resp_plan *p, const struct planned *command);
 void step_set_place(char *command, enum convoy_place place);
 bool step_take_placed(
     struct slice step, struct conn *c, struct stored_call *s, enum convoy_place *place);
+
+/* update.c: CALL, the last command of P, is a write in the database DB. */
+void plan_note_write(struct resp_plan *p, const struct resp_call *call, unsigned db);
 
 /* update.c, if p->may_update: before the start; and in each round, which ends if the result is false. */
 void plan_prepare_update(struct resp_plan *p);

@@ -1,9 +1,34 @@
-/* server/resp/plan/update.c: admits a plan whose first write is WRITE_MAY_UPDATE (command/room.h).
+/* server/resp/plan/update.c: the room that the writes of a plan need (server/command/room.h).
  *
- * The kind of the key matters only while the room is FULL. The transaction is then interactive. With
- * one primary it is a guest, and the host decides. With several, its first round probes the key.
+ * If the first write is WRITE_MAY_UPDATE, the kind of its key matters while the room is FULL.
+ * The transaction is then interactive. With one primary it is a guest, and the host decides. With
+ * several, its first round probes the key.
  */
 #include "server/resp/plan/plan_impl.h"
+
+/* Only the first one that is not a script has to be looked up. */
+void
+plan_note_write(struct resp_plan *p, const struct resp_call *call, unsigned db)
+{
+	char buffer[STORE_KEY_MAX];
+	struct store_key key;
+	struct slice name;
+
+	if (p->need.has_plain_write || call->row->group == RESP_GROUP_SCRIPTING) {
+		room_need_add(&p->need, p->worker, call->cmd, NULL);
+		return;
+	}
+	if (call->key == NULL)
+		return;
+	name = stored_key_name(call, db, 0, buffer);
+	key = store_key(p->worker->store, name.ptr, name.len);
+	room_need_add(&p->need, p->worker, call->cmd, &key);
+	p->may_update = p->need.effect == WRITE_MAY_UPDATE;
+	if (p->may_update)
+		p->first_write = p->commands.len / sizeof(struct planned) - 1;
+	if (p->need.effect == WRITE_ADDS)
+		txn_require_room(p->txn);
+}
 
 void
 plan_prepare_update(struct resp_plan *p)

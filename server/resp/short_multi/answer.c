@@ -45,28 +45,18 @@ holds_reply(struct link *l, const struct frame *frame, struct conn *v, const str
 	return locked_hold_reply_for(l, frame, v, shadows, n);
 }
 
-static bool
-first_write_adds(const struct short_txn *t)
-{
-	for (unsigned i = 0; i < t->count; i++)
-		if (short_writes_key(t, i))
-			return resp_adds_data(t->commands[i].op);
-	return false;
-}
-
 static void
 hand_over(
     struct link *l, const struct frame *frame, const struct conn *v, const struct short_txn *t)
 {
-	struct txn_forwarded forwarded = {.conn = v, .needs_room = first_write_adds(t)};
+	struct txn_forwarded forwarded = {
+	    .conn = v, .needs_room = t->writes && t->need.effect == WRITE_ADDS};
 	char head[RESP_HEAD_MAX];
 
 	for (unsigned i = 0; i < t->count; i++) {
-		const bool removes = short_writes_key(t, i) && t->access == RESERVE_ACCESS_ALL;
-
 		txn_forwarded_add_key(&forwarded, short_key_name(t, i), short_writes_key(t, i));
 		step_append_command(&forwarded.steps,
-		    (uint16_t)(v->dialect | (removes ? RESP_DIALECT_REMOVES : 0)),
+		    (uint16_t)(v->dialect | (short_removes(t, i) ? RESP_DIALECT_REMOVES : 0)),
 		    t->commands[i].resp.bytes);
 	}
 	forwarded.head = slice_of(head, (size_t)(resp_write_head(head, '*', t->count) - head));

@@ -52,18 +52,6 @@ is_short(const struct command *cmd)
 	    !(row->traits & (TRAIT_GATHERED | TRAIT_INFLATES));
 }
 
-/* The same rule as for a plan: see struct room_need. */
-static void
-note_write(struct short_txn *t, unsigned op)
-{
-	if (!t->writes || t->only_tidies) {
-		t->access = resp_adds_data(op) ? RESERVE_ACCESS_PART : RESERVE_ACCESS_ALL;
-		t->only_tidies = resp_has_trait(op, TRAIT_TIDIES);
-	}
-	t->writes = true;
-	t->pushes |= resp_is_push(op);
-}
-
 /* MULTI and EXEC are the only commands of one word that can follow, so they are not parsed. */
 static bool
 may_have_key(struct slice input)
@@ -87,10 +75,13 @@ short_batch_take(struct short_batch *b, struct conn *c, struct slice *input, str
 
 		if (protocol_of(c)->parse(c, rest, cmd, &error) != PARSE_COMMAND || !is_short(cmd))
 			break;
-		if (resp_row(cmd->op)->flags & CMD_WRITE)
-			note_write(t, cmd->op);
-		else
+		if (resp_row(cmd->op)->flags & CMD_WRITE) {
+			room_need_add(&t->need, c->worker, cmd, NULL);
+			t->writes = true;
+			t->pushes |= resp_is_push(cmd->op);
+		} else {
 			t->reads_much |= !(resp_row(cmd->op)->flags & RESP_FAST);
+		}
 		t->keys[t->count].data = cmd->key.ptr;
 		t->keys[t->count++].len = (uint16_t)cmd->key.len;
 		slice_advance(&rest, cmd->used);

@@ -96,7 +96,7 @@ execute_commands(struct conn *c, const struct short_txn *t)
 	for (unsigned i = 0; i < t->count; i++) {
 		if (!resp_call_init_hashed(&call, c, &t->commands[i], &t->keys[i]))
 			continue;
-		write_scope_next_command(short_writes_key(t, i) && t->access == RESERVE_ACCESS_ALL);
+		write_scope_next_command(short_removes(t, i));
 		step_execute(&call);
 		resp_call_fini(&call);
 	}

@@ -125,7 +125,7 @@ run_here(struct forward *f, struct conn *v, const struct short_txn *t)
 {
 	struct worker *w = v->worker;
 
-	if (t->access != RESERVE_ACCESS_ALL && !short_has_room(w, t)) {
+	if (t->need.access != RESERVE_ACCESS_ALL && !short_has_room(w, t)) {
 		count_refusal(w, t);
 		forward_fail_later(f, OUTCOME_NO_MEMORY);
 	} else if (t->writes && (w->gates_writes || w->server->settings->min_replicas > 0)) {

@@ -3,10 +3,10 @@
 #ifndef SERVER_RESP_SHORT_MULTI_IMPL_H
 #define SERVER_RESP_SHORT_MULTI_IMPL_H
 
+#include "server/command/room.h"
 #include "server/core/worker.h"
 #include "server/resp/call.h"
 #include "server/resp/short_multi/short.h"
-#include "slab/headroom/write_reserve.h"
 #include "slab/locks/keylock.h"
 
 /* The limits of a transaction, and of one that is forwarded. No key can be too long in so few
@@ -32,9 +32,8 @@ struct short_txn {
 	unsigned count;
 	struct slice bytes; /* without MULTI and EXEC */
 	bool writes, pushes;
-	bool reads_much;            /* it reads a range or a whole value */
-	bool only_tidies;           /* so far: see TRAIT_TIDIES */
-	enum reserve_access access; /* of its writes: see server/command/room.h */
+	bool reads_much; /* it reads a range or a whole value */
+	struct room_need need;
 };
 
 static inline struct slice
@@ -47,6 +46,13 @@ static inline bool
 short_writes_key(const struct short_txn *t, unsigned i)
 {
 	return resp_row(t->commands[i].op)->flags & CMD_WRITE;
+}
+
+/* Whether command I of T may use the whole reserve. */
+static inline bool
+short_removes(const struct short_txn *t, unsigned i)
+{
+	return short_writes_key(t, i) && t->need.access == RESERVE_ACCESS_ALL;
 }
 
 /* ---------------------------------------------------------------- batch.c */
