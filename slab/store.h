@@ -550,8 +550,8 @@ int64_t store_epoch(const struct store *st);
  * Unix second WALL. False, and nothing is changed, if the wall clock was set back or too far ahead. */
 bool store_epoch_resume(struct store *st, int64_t epoch_ms, uint32_t saved, uint64_t wall);
 
-/* Makes store_clock_ms return MS to the calling thread, until the next call with 0. */
-void store_clock_hold(uint64_t ms);
+/* Makes store_clock_ms return MS to this thread, until a call with 0. Returns the previous MS. */
+uint64_t store_clock_hold(uint64_t ms);
 
 /* Whether release 0.2.0 cannot hold the item: it has room for milliseconds, or an encoded name. For
  * views under the stripe's lock. */

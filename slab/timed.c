@@ -17,10 +17,13 @@ store_clock_source_set(struct store *st, store_clock_source *read, void *context
 	st->clock_context = context;
 }
 
-void
+uint64_t
 store_clock_hold(uint64_t ms)
 {
+	const uint64_t previous = held_ms;
+
 	held_ms = ms;
+	return previous;
 }
 
 uint64_t

@@ -22,6 +22,7 @@ struct write_scope {
 
 	struct store_claim *outer_claim;
 	struct change_group *outer_group;
+	uint64_t outer_ms;
 	uint8_t outer_access;
 };
 
@@ -30,8 +31,7 @@ write_scope_enter(struct write_scope *s, struct store *st)
 {
 	s->outer_claim = s->claim != NULL ? store_claim_enter(st, s->claim) : NULL;
 	s->outer_group = change_group_enter(s->group);
-	if (s->now_ms != 0)
-		store_clock_hold(s->now_ms);
+	s->outer_ms = s->now_ms != 0 ? store_clock_hold(s->now_ms) : 0;
 	s->outer_access = write_reserve_access;
 	write_reserve_access = (uint8_t)s->access;
 }
@@ -51,7 +51,7 @@ write_scope_leave(struct write_scope *s)
 	if (s->ends_group)
 		change_group_end(s->group);
 	if (s->now_ms != 0)
-		store_clock_hold(0);
+		(void)store_clock_hold(s->outer_ms);
 	if (s->claim != NULL)
 		store_claim_leave(s->outer_claim);
 }

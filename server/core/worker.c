@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/monotonic.h"
+#include "items/group.h"
 #include "server/core/dismiss.h"
 #include "server/core/finish.h"
 #include "server/core/idle.h"
@@ -23,6 +24,8 @@
 #include "server/core/test_flash.h"
 #include "server/core/tls_conn.h"
 #include "server/settings/settings.h"
+#include "slab/headroom/write_reserve.h"
+#include "slab/locks/keylock.h"
 #include "slab/structure.h"
 
 _Thread_local const struct worker *worker_running;
@@ -241,6 +244,19 @@ worker_freshen(struct worker *w)
 	w->server->region_hooks->freshen(w);
 }
 
+/* A write scope (server/command/write_scope.h) that stayed open would give its locks, its clock or
+ * the reserve to the commands of other clients. */
+static void
+assert_no_write_scope(void)
+{
+#ifdef LOCK_CHECKS
+	const uint64_t held_ms = store_clock_hold(0);
+
+	ASSERT(store_claim_entered() == NULL && change_group_current == NULL);
+	ASSERT(write_reserve_access == RESERVE_ACCESS_NONE && held_ms == 0);
+#endif
+}
+
 bool
 worker_turn_end(struct worker *w)
 {
@@ -251,6 +267,7 @@ worker_turn_end(struct worker *w)
 		w->wait_us = w->server->cluster_hooks->turn_end(w);
 	if (unlikely(w->flash != NULL))
 		w->server->flash_hooks->turn_end(w);
+	assert_no_write_scope();
 	if (!TAILQ_EMPTY(&w->turns) || unlikely(w->wait_us == 0)) {
 		w->yield.is_due |= w->wait_us == 0;
 		if (unlikely(w->commit.due))

@@ -11,6 +11,7 @@
 #include "base/key_name.h"
 #include "server/command/await.h"
 #include "server/command/routes.h"
+#include "server/command/write_scope.h"
 #include "server/core/compat.h"
 #include "server/core/finish.h"
 #include "server/core/logins.h"
@@ -48,9 +49,11 @@ static resp_executor *const executors[RESP_OP_END - OP_RESP_INVALID] = {
 static __attribute__((noinline)) void
 execute_with_reserve(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
-	write_reserve_access = (uint8_t)room_for_command(c->worker, cmd, key);
+	struct write_scope scope = {.access = room_for_command(c->worker, cmd, key)};
+
+	write_scope_enter(&scope, c->worker->store);
 	executors[cmd->op - OP_RESP_INVALID](cmd->resp.call);
-	write_reserve_access = RESERVE_ACCESS_NONE;
+	write_scope_leave(&scope);
 }
 
 static void

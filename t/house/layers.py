@@ -67,6 +67,9 @@ BYPASSES = [
      "items/loader.h"),
     (("ringctl/backup/", "ringctl/commands/", "ringctl/export/", "ringctl/import/", "ringctl/restore/", "ringctl/upstream/"),
      "channel_send|channel_receive", "ringctl/session.h"),
+    (("server/resp/", "server/txn/", "server/forward/locked.c"),
+     r"store_claim_enter|change_group_enter|store_clock_hold|write_reserve_access(?= =$| = )", "server/command/write_scope.h"),
+    (("server/resp/", "server/txn/", "server/forward/"), "TRAIT_TIDIES|only_tidies", "room_need_add of server/command/room.h"),
     (("server/",), "capture_group|journal_current_group", "items/group.h"),
 ]
 # These parts of server/resp implement commands, and do not know on which path those run. slices.c starts a plan for a long command.

@@ -24,6 +24,7 @@
 #include "server/command/await.h"
 #include "server/command/gate.h"
 #include "server/command/routes.h"
+#include "server/command/write_scope.h"
 #include "server/forward/survey.h"
 #include "server/link/cluster.h"
 #include "server/resp/plan/receipt_impl.h"
@@ -187,6 +188,7 @@ is_foreign(struct worker *w, const struct store_key *key)
 static bool
 free_receipt(struct worker *w, const struct store_key *key, uint64_t serial, enum fate fate)
 {
+	struct write_scope scope = {.access = RESERVE_ACCESS_ALL};
 	struct receipt_state state;
 
 	if (!receipt_peek(w->store, key, &state))
@@ -201,9 +203,9 @@ free_receipt(struct worker *w, const struct store_key *key, uint64_t serial, enu
 	state.is_spent = true;
 	if (fate != FATE_REMOVED)
 		state.expiry = worker_clock_ms(w) + RECEIPT_LIFE_MS;
-	write_reserve_access = RESERVE_ACCESS_ALL;
+	write_scope_enter(&scope, w->store);
 	(void)receipt_store(w->store, key, &state, SLICE_LITERAL(""));
-	write_reserve_access = RESERVE_ACCESS_NONE;
+	write_scope_leave(&scope);
 	return false;
 }
 
