@@ -7,6 +7,7 @@
 #include "proto/resp/take.h"
 #include "server/resp/resp.h"
 #include "server/resp/script/cache.h"
+#include "server/resp/session.h"
 #include "t/lib/machine.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
