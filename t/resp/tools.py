@@ -99,6 +99,7 @@ def whole_table_is_described(node):
             commands, count, docs, pong = client.pipeline([["COMMAND"], ["COMMAND", "COUNT"], ["COMMAND", "DOCS"], ["PING"]])
             assert len(commands) == count == len(docs) // (4 - version) and pong == "PONG"
             assert {row[0]: row[1:6] for row in commands}[b"mset"] == [-3, ["write", "denyoom"], 1, -1, 2]
+            assert {row[0]: row[2] for row in commands}[b"fcall"] == {row[0]: row[2] for row in commands}[b"eval"] == ["write", "movablekeys"]
             for words in (["MEMORY", "STATS"], ["MEMORY", "DOCTOR"], ["MEMORY", "MALLOC-STATS"], ["ROLE"], ["TIME"], ["LASTSAVE"], ["ACL", "CAT", "read"]):
                 reply, pong = client.pipeline([words, ["PING"]])
                 assert reply and not isinstance(reply, resp.Error) and pong == "PONG", (words, reply)

@@ -1,6 +1,6 @@
 /* proto/resp/tbl/functions.h: libraries of Lua functions. commands.h explains the columns. */
 RESP(FCALL, "fcall", SCRIPTING, -3, 3, RESP_NUMKEYS, 1, CMD_WRITE | RESP_PROGRAM, SCRIPT, OTHER, eval,
-    RESP_ADDS | RESP_POPS, RW | ACCESS | UPDATE, 0,
+    RESP_POPS, RW | ACCESS | UPDATE, 0,
     "function numkeys [key [key ...]] [arg [arg ...]]", "Calls a function of a loaded library.")
 RESP(FCALL_RO, "fcall_ro", SCRIPTING, -3, 3, RESP_NUMKEYS, 1, CMD_READ | RESP_PROGRAM, SCRIPT, OTHER, eval, 0, RO | ACCESS, 0,
     "function numkeys [key [key ...]] [arg [arg ...]]", "Calls a function that has the flag no-writes.")
