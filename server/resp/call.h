@@ -156,7 +156,7 @@ void resp_execute(const struct resp_call *call);
 /* Only executes CALL. */
 void resp_execute_quietly(const struct resp_call *call);
 
-/* Whether CALL has several keys, is WATCH, or is a read that follows a WATCH in a cluster. */
+/* Whether CALL has several keys, is gathered, is WATCH, or follows a WATCH in a cluster and reads. */
 bool resp_needs_locks(const struct resp_call *call);
 
 #endif

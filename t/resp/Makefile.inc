@@ -54,7 +54,7 @@ SCRIPT_TESTS += t/resp/large_payloads.py
 
 SCRIPT_TESTS += t/resp/own_writes.py t/resp/sentinel_faults.py t/resp/sentinel_replies.py
 
-SCRIPT_TESTS += t/resp/sort.py t/resp/finding_keys.py t/resp/valkey_options.py
+SCRIPT_TESTS += t/resp/sort.py t/resp/finding_keys.py t/resp/valkey_options.py t/resp/conditional_sets.py
 EXTRA_DIST += t/resp/diff_sort.py
 
 CRITERION_UNIT += t/resp/test_scan t/resp/test_tools
