@@ -1,4 +1,12 @@
-/* server/resp/convoy/convoy_admit.c: admits the members of a convoy one by one, on their primary. */
+/* server/resp/convoy/convoy_admit.c: admits the members of a convoy one by one, on their primary.
+ *
+ * The client's node cannot know what a member will find, so the primary decides just before each
+ * member whether to run, refuse or skip it. A member without room (server/command/room.h) is
+ * refused with OOM, and the convoy continues. A skip ends the convoy: that member and all later
+ * ones get empty replies, and the client's node runs them again. For example, node B runs
+ * RPUSH jobs j1 and DEL jobs for a client of node A, while another client waits in BLPOP jobs 0.
+ * The push reserves the key for the blocked client, which must pop first, so B skips the DEL.
+ */
 #include "base/monotonic.h"
 #include "proto/resp/take.h"
 #include "server/resp/blocking/conditions.h"
@@ -41,22 +49,22 @@ has_reserved_key(const struct resp_call *call)
 	return false;
 }
 
-/* Blocked clients pop before later commands on their key. Further pushes are exempt, or idle
- * consumers would cause a sync for each job. */
+/* Blocked clients must pop before a later command uses their key. Further pushes are exempt, or
+ * idle consumers would cause a sync for each job. */
 static bool
 passes_blocked_client(const struct resp_plan *p, const struct resp_call *call)
 {
 	return p->planned > 0 && !resp_is_push(call->cmd->op) && has_reserved_key(call);
 }
 
-/* The same for a script, which may use any key. */
+/* A script may use any key, so it must wait if any key is reserved for a blocked client. */
 static bool
 meets_reservation(const struct resp_plan *p)
 {
 	return p->planned > 0 && txn_has_reserved(p->txn);
 }
 
-/* Whether the last command has to block, so that later ones must wait for it. */
+/* Whether the previous member was an attempt that must block, so that later members must wait. */
 static bool
 has_found_nothing(const struct resp_plan *p)
 {
@@ -71,6 +79,8 @@ has_found_nothing(const struct resp_plan *p)
 	return slice_take_counted(&replies, &reply) && resp_take(&reply, &head) && head.type == '_';
 }
 
+/* Whether the convoy must end: it has kept other clients from its keys for long enough, or its
+ * replies are long, or the next member would pop many elements far above the budget. */
 static bool
 has_had_its_turn(struct resp_plan *p)
 {
@@ -84,7 +94,8 @@ has_had_its_turn(struct resp_plan *p)
 	return p->replies.len > TXN_SHARE_FREE || now >= p->convoy_ends;
 }
 
-/* A read with a long reply counts as skipped too, so that the replies fit into the receipt. */
+/* Skips the remaining members. If the previous member was a read that made the replies too long for
+ * a receipt, its reply is dropped, and it counts as skipped too. */
 static void
 skip_rest(struct resp_plan *p)
 {
@@ -102,7 +113,7 @@ skip_rest(struct resp_plan *p)
 
 /* ---------------------------------------------------------------- single commands */
 
-/* A script judges its own room. */
+/* A script needs no room to start: script/eval.c checks the room at its first write. */
 static enum admission
 admit_script(struct resp_plan *p)
 {
@@ -135,7 +146,7 @@ has_room(struct resp_plan *p, const struct resp_call *call)
 	return true;
 }
 
-/* An attempt leaves it to blocking.c to judge whether older waiters come first. */
+/* An attempt on a key with waiters is skipped, because only blocking.c knows who comes first. */
 static enum admission
 admit_command(struct resp_plan *p)
 {
@@ -155,7 +166,7 @@ admit_command(struct resp_plan *p)
 
 /* ---------------------------------------------------------------- blocks */
 
-/* What the writes of a block need, and what they find. */
+/* The room that the writes of a block need, and the worst room among their keys. */
 struct block_room {
 	struct room_need need;
 	enum pool_room worst;
@@ -183,7 +194,8 @@ note_write(struct block_room *b, const struct resp_call *call)
 	}
 }
 
-/* The SELECT of a refused block has no effect, but the later members were planned with it. */
+/* If any block of the plan has a SELECT, a block without room is skipped instead of refused. A
+ * refusal would cancel its SELECT, but the later members were planned for the new database. */
 static enum admission
 judge_room(struct resp_plan *p, const struct block_room *b)
 {
@@ -200,7 +212,7 @@ judge_room(struct resp_plan *p, const struct block_room *b)
 	return MEMBER_LACKS_ROOM;
 }
 
-/* A block runs whole or not at all. */
+/* A block runs whole or not at all, so all of its commands are checked before the first runs. */
 static enum admission
 admit_block(struct resp_plan *p)
 {
@@ -262,6 +274,7 @@ write_convoy_admit(struct resp_plan *p)
 {
 	enum admission admission;
 
+	ASSERT(p->programs.is_convoy && !txn_is_guest(p->txn));
 	ASSERT(p->joined == p->planned && p->planned < plan_client_commands(p));
 	if ((admission = admit(p)) == MEMBER_IS_SKIPPED) {
 		skip_rest(p);

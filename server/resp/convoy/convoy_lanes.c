@@ -1,13 +1,13 @@
-/* server/resp/convoy/convoy_lanes.c: a write convoy whose blocks have several primaries.
+/* server/resp/convoy/convoy_lanes.c: a write convoy whose members have several primaries.
  *
- * Consecutive transactions for different primaries may take effect in any order, unless one of them
- * keeps its place (convoy_members.c). So the blocks of each primary form a *lane* with a plan of its
- * own, and the plans run at the same time. Blocks that share a key share a lane. If writes get
- * receipts, consecutive single commands form lanes in the same way, and each is called a block here.
- *
- * A block that its plan has skipped cannot be left in the input, because later blocks of other lanes
- * have run. Its lane gets a new plan when its reply is due, and that does not depend on the client
- * (server/core/finish.h).
+ * Consecutive MULTI blocks for different primaries may take effect in any order if convoy_may_pass
+ * holds for all their commands. So may consecutive single commands that get receipts, which this
+ * file also calls blocks. The blocks of each primary form a *lane* with its own plan, and the plans
+ * run at the same time. For example, a client of node A in a durable cluster pipelines INCR x,
+ * INCR y and INCR z, where node B has x and z, and node C has y. A sends one plan to B and one to
+ * C, and replies in the client's order when both have ended. If B skips a block, that block cannot
+ * just stay in the input, because C may have run a later one. So B's lane gets a new plan when the
+ * block's reply is due, even if the client has left (server/core/finish.h).
  */
 #include <stdlib.h>
 
@@ -25,21 +25,20 @@ struct block {
 
 struct lane {
 	struct resp_plan *plan; /* NULL: it has no blocks */
-	size_t answered;        /* the convoy counts for the present lane */
+	size_t answered;        /* write_convoy.answered, saved while another lane replies */
 };
 
 struct convoy_lanes {
 	unsigned next, block_count; /* the input begins with the block NEXT */
 	struct block blocks[BLOCKS_MAX];
-	struct buffer
-	    leader; /* the first block if that is a single command, which has left the input */
+	struct buffer leader; /* a copy if it is a single command, which has left the input */
 	unsigned present, count;
 	struct lane lanes[]; /* one for each node of the topology in which the convoy began */
 };
 
 /* ---------------------------------------------------------------- plans */
 
-/* It has been audited already. */
+/* Unlike convoy_add_members, this does not audit the command, because run.c has done so. */
 static void
 add_leader(struct conn *c, struct resp_plan *p, const struct convoy_lanes *all)
 {
@@ -54,8 +53,9 @@ add_leader(struct conn *c, struct resp_plan *p, const struct convoy_lanes *all)
 	resp_call_fini(&s.call);
 }
 
-/* A convoy's plan with the coming blocks of LANE, for as long as they have one primary. If that does
- * not answer, or with IS_ALONE, an ordinary plan of only the first. NULL if memory is out. */
+/* Makes a convoy's plan of the unanswered blocks of LANE, as far as they still have one primary.
+ * With IS_ALONE, or if the first block may not be mixed now, makes an ordinary plan of only that
+ * block. NULL if memory is out. */
 static struct resp_plan *
 make_plan(struct conn *c, const struct write_convoy *v, unsigned lane, bool is_alone)
 {
@@ -92,7 +92,7 @@ make_plan(struct conn *c, const struct write_convoy *v, unsigned lane, bool is_a
 	return p;
 }
 
-/* A client that is slow to read can put off a skipped block until its user has lost a permission. */
+/* A slow reader can delay a skipped block until its user has lost a permission. */
 static bool
 is_still_permitted(struct conn *c, const struct resp_plan *p)
 {
@@ -107,8 +107,8 @@ is_still_permitted(struct conn *c, const struct resp_plan *p)
 	return is_permitted;
 }
 
-/* A plan without any progress is followed by an ordinary one, which always has a reply. The new plan
- * starts at once, while its keys have the same primary. */
+/* If the last plan answered no block, the next is an ordinary plan, which cannot skip. So the lane
+ * always advances. The new plan starts at once, before its keys can get another primary. */
 void
 convoy_lanes_plan_again(struct conn *c, struct write_convoy *v)
 {
@@ -117,6 +117,7 @@ convoy_lanes_plan_again(struct conn *c, struct write_convoy *v)
 	const bool has_older = links_have_older(c->worker, FRAME_VERSION_0_5, true);
 	struct resp_plan *p = make_plan(c, v, v->lanes->present, v->answered == 0 || has_older);
 
+	ASSERT(v->stage == CONVOY_DECIDES);
 	if (p == NULL || !is_still_permitted(c, p) || c->out.broken) {
 		resp_plan_free(&p);
 		c->out.broken = true;
@@ -133,6 +134,7 @@ convoy_lanes_run(struct write_convoy *v)
 {
 	bool are_over = true;
 
+	ASSERT(v->stage == CONVOY_RUNS);
 	for (unsigned i = 0; i < v->lanes->count; i++)
 		if (v->lanes->lanes[i].plan != NULL)
 			are_over &= resp_plan_run(v->lanes->lanes[i].plan);
@@ -185,7 +187,7 @@ convoy_lanes_turn(struct conn *c, struct write_convoy *v)
 bool
 convoy_lanes_take_block(struct write_convoy *v)
 {
-	ASSERT(v->lanes->next < v->lanes->block_count);
+	ASSERT(v->stage == CONVOY_DECIDES && v->lanes->next < v->lanes->block_count);
 	return v->lanes->next++ == 0;
 }
 
@@ -231,7 +233,7 @@ convoy_lanes_init(struct conn *c, struct write_convoy *v, struct slice members)
 	const unsigned count = (unsigned)topology_count(c->worker->cluster->topology);
 	struct convoy_lanes *all = calloc(1, sizeof(*all) + count * sizeof(all->lanes[0]));
 
-	ASSERT(members.ptr == v->input->ptr);
+	ASSERT(v->stage == CONVOY_GATHERS && members.ptr == v->input->ptr);
 	if (all == NULL)
 		return false;
 	all->count = count;

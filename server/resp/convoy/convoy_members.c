@@ -1,4 +1,12 @@
-/* server/resp/convoy/convoy_members.c: chooses the members of a write convoy, on the client's node. */
+/* server/resp/convoy/convoy_members.c: chooses the members of a write convoy on the client's node.
+ *
+ * The search parses the input after the leader without consuming it. Followers bypass run.c, so the
+ * search stops at the first command that run.c would have to refuse, redirect or treat specially,
+ * or whose keys cannot share the plan. For example, a client of node A pipelines INCR {u}n,
+ * GET {u}n, HSET {u}h f v, GET {u}n and DBSIZE, and node B is the primary of {u}. INCR leads, the
+ * first GET and HSET follow, and DBSIZE stops the search. The second GET is left out too: a convoy
+ * ends with a write, because a final read saves no sync and would only enlarge the receipt.
+ */
 #include "auth/selector.h"
 #include "base/key_name.h"
 #include "server/core/compat.h"
@@ -17,8 +25,8 @@
 
 #define HALVINGS_MAX 6u
 
-/* After a mixed convoy has failed, the convoys of its worker have one hash tag for so long. Receipts
- * make that unnecessary, because each member then gets its own result. */
+/* After a convoy with several hash tags has failed, its worker mixes no tags for this long. With
+ * receipts that is unnecessary, because each member then gets its own result. */
 #define UNMIXED_MS 30000u
 
 /* What is known of the member that is being parsed. */
@@ -31,14 +39,14 @@ struct member {
 struct search {
 	struct conn *conn;
 	struct write_convoy *convoy;
-	bool takes_any; /* otherwise only what release 0.4.0 cannot skip: one key, and no program */
+	bool takes_any; /* false while a peer is older than 0.5.0: followers must need no locks */
 	bool takes_blocks;
-	bool has_leader; /* the first member is complete */
+	bool has_leader; /* the leader has been parsed to its end */
 	unsigned messages;
 	bool is_mixed;
 	bool keeps_order; /* a command so far rules out several primaries: see convoy_may_pass */
 	bool is_spread;   /* the members so far have several primaries */
-	bool needs_lanes; /* so have those that find_members returns */
+	bool needs_lanes; /* IS_SPREAD for the members that find_members returns */
 	struct member member;
 };
 
@@ -57,7 +65,7 @@ all_nodes_take_any(struct worker *w)
 }
 
 /* Whether CALL runs in one piece, on the same primary and replicas as the key NAME in any topology.
- * With several primaries, scripts have their own convoy. One that uses no key stays on this node. */
+ * A script qualifies only if it uses keys and there is a single primary: see script/convoy.c. */
 static bool
 goes_with(const struct resp_call *call, struct slice name)
 {
@@ -76,7 +84,7 @@ goes_with(const struct resp_call *call, struct slice name)
 	return true;
 }
 
-/* Whether no client can tell if CALL, which stays out of the plan, runs after later writes. */
+/* Whether CALL, which has no keys, may run after later writes without any client noticing. */
 static bool
 may_run_late(const struct resp_call *call)
 {
@@ -84,7 +92,7 @@ may_run_late(const struct resp_call *call)
 
 	if (call->session->tracker != NULL || resp_is_cluster_client(c))
 		return false;
-	/* All followers are authorized for the present database. */
+	/* All followers are authorized for the database that is selected now. */
 	if (call->cmd->op == OP_RESP_SELECT)
 		return has_one_primary(c->worker) && !user_has_database_rules(conn_user(c));
 	/* The notifications of later writes would pass the message. */
@@ -100,7 +108,7 @@ convoy_may_pass(const struct resp_call *call)
 	    !resp_is_push(call->cmd->op) && !convoy_may_block(call);
 }
 
-/* If not, run.c has to refuse CALL. */
+/* Whether all nodes know the database that CALL names. If not, run.c has to refuse CALL. */
 static bool
 all_know_database(const struct resp_call *call)
 {
@@ -123,8 +131,8 @@ convoy_may_block(const struct resp_call *call)
 	return false;
 }
 
-/* Only blocking.c can refuse a name of a group that is too long to wait for, or order the
- * invalidations of a tracking client. */
+/* Whether the blocking command CALL can be an attempt. Only blocking.c can refuse a consumer group
+ * whose name is too long to wait for, or order the invalidations of a tracking client. */
 static bool
 may_be_attempted(const struct resp_call *call)
 {
@@ -172,8 +180,8 @@ convoy_may_lead(const struct resp_call *call)
 
 /* ---------------------------------------------------------------- members */
 
-/* Watches and invalidations are left to exec.c. A monitor may use keys only inside a block, so run.c
- * has to see what follows that. */
+/* Only exec.c handles WATCH and client tracking. A client in MONITOR may use keys only inside a
+ * block, so run.c has to see the commands that follow the block. */
 static bool
 takes_blocks(const struct conn *c)
 {
@@ -220,7 +228,7 @@ add_to_member(struct search *s, const struct resp_call *call)
 		return false;
 	if (m->is_block ? (call->row->flags & RESP_NO_MULTI) != 0 : !may_follow_alone(s, call))
 		return false;
-	/* Its messages would pass the earlier one, which is published late. */
+	/* An earlier PUBLISH runs after the plan, so the script's messages would overtake it. */
 	if (is_script(call) && s->messages > 0)
 		return false;
 	if (m->key.len == 0 && call->key != NULL)
@@ -233,7 +241,8 @@ add_to_member(struct search *s, const struct resp_call *call)
 	return goes_with(call, name_of(&m->key));
 }
 
-/* The tags of a plan are confirmed together, so a failing replica of one would fail the others too. */
+/* The hash tags of a plan are confirmed together, so one failing replica would fail them all.
+ * Therefore a tag is mixed with others only while all of its holders answer. */
 int
 convoy_mixing_primary(struct worker *w, uint32_t point)
 {
@@ -257,7 +266,7 @@ convoy_mixing_primary(struct worker *w, uint32_t point)
 	return holders[0];
 }
 
-/* Whether the member of S joins although it has another hash tag than the first. */
+/* Whether the current member may join although its hash tag differs from the leader's. */
 static bool
 mix(struct search *s)
 {
@@ -273,7 +282,7 @@ mix(struct search *s)
 	return true;
 }
 
-/* The member of S is complete. Returns whether it joins the earlier ones. */
+/* The current member is complete. Returns whether it joins the convoy. */
 static bool
 end_member(struct search *s)
 {
@@ -285,7 +294,7 @@ end_member(struct search *s)
 		s->has_leader = true;
 		v->pops = m->pops;
 		v->key = m->key;
-		/* Lanes reply together, and a job that was taken must not wait for another primary. */
+		/* Lanes reply together, and a popped job must not wait for another primary. */
 		s->keeps_order |= m->pops;
 		return m->writes;
 	}
@@ -301,7 +310,6 @@ end_member(struct search *s)
 
 enum found { FOUND_OTHER, FOUND_PART, FOUND_MEMBER };
 
-/* Judges CALL, the next command of the input. */
 static enum found
 judge(struct search *s, const struct resp_call *call)
 {
@@ -354,8 +362,7 @@ clear_member(struct member *m)
 	m->key.len = 0;
 }
 
-/* Returns the members in the input, or nothing if none is a follower. They end with a write,
- * because the replies of reads only enlarge the receipt. */
+/* Returns the part of the input that joins the convoy, or nothing if there is no follower. */
 static struct slice
 find_members(struct search *s)
 {
@@ -390,7 +397,7 @@ find_members(struct search *s)
 	return members;
 }
 
-/* As in blocking.c, the client's node counts an attempt. */
+/* An attempt is quiet on the primary, because the client's node counts it: see count_attempt. */
 void
 convoy_add_alone(struct resp_plan *p, const struct resp_call *call, uint16_t dialect)
 {
@@ -439,6 +446,7 @@ convoy_take_members(struct conn *c, struct write_convoy *v)
 	    .member.is_block = v->has_leading_block};
 	struct slice members;
 
+	ASSERT(v->stage == CONVOY_GATHERS && v->lanes == NULL);
 	if (v->input->len == 0 || !resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE))
 		return false;
 	/* Without receipts, single commands are forwarded, and so need no lanes. */
@@ -463,6 +471,7 @@ convoy_adapt(struct conn *c, const struct write_convoy *v)
 	const size_t taken = plan_client_commands(v->plan);
 	struct resp_session *s = c->session;
 
+	ASSERT(v->stage == CONVOY_DECIDES);
 	if (v->is_mixed && resp_plan_has_failed(v->plan) && !receipts_are_on(c))
 		c->worker->programs->mixes_from = c->worker->now_ms + UNMIXED_MS;
 	if (v->answered < taken / 2 && s->convoy_halvings < HALVINGS_MAX)

@@ -1,4 +1,4 @@
-/* server/resp/convoy/write_convoy.c: see write_convoy.h. This file has the report, and its replies. */
+/* server/resp/convoy/write_convoy.c: the report that runs a write convoy and sends its replies. */
 #include <stdlib.h>
 
 #include "proto/resp/take.h"
@@ -37,8 +37,9 @@ batch_has_unsafe_write(const struct worker *w)
 	return false;
 }
 
-/* After one error, a library repeats its whole pipeline. So once a client has pipelined an unsafe
- * write, its repeatable writes must not fail either. A muted client sees no error. */
+/* After one error, a client library repeats its whole pipeline. So once a client has pipelined a
+ * write that is unsafe to repeat, its safe writes get receipts too. A muted client sees no
+ * error. */
 static bool
 needs_receipt(const struct resp_call *call)
 {
@@ -54,7 +55,8 @@ needs_receipt(const struct resp_call *call)
 
 /* ---------------------------------------------------------------- commands outside the plan */
 
-/* RUN finds the connection as if there was no convoy. A report that it begins runs within that of V. */
+/* Has RUN execute CALL as if the connection had no convoy. If CALL begins a report of its own, that
+ * becomes v->nested, and convoy_more finishes it before the convoy continues. */
 static void
 run_nested(struct write_convoy *v, const struct resp_call *call, resp_executor *run)
 {
@@ -76,13 +78,15 @@ run_alone(const struct resp_call *call)
 		run_as_plan(call);
 }
 
-/* The first member of V has had no effect, and runs without a convoy. A block is still in the input. */
+/* The leader has had no effect, so it runs without a convoy. A leading block is still in the input,
+ * where the connection finds it. A single command has left the input, so the plan's copy runs. */
 static void
 release_leader(struct conn *c, struct write_convoy *v)
 {
 	const struct resp_plan *p = v->plan;
 	struct stored_call s;
 
+	ASSERT(v->answered == 0 && v->lanes == NULL);
 	v->stage = CONVOY_IS_OVER;
 	if (v->has_leading_block)
 		return;
@@ -97,9 +101,9 @@ release_leader(struct conn *c, struct write_convoy *v)
 
 /* ---------------------------------------------------------------- which members have a reply */
 
-/* Whether the next member would have met the refusal WHY on its own too. A read may succeed, and so
- * may any command if memory or another hash tag was the reason. Pops need more replicas than other
- * writes. */
+/* The whole plan was refused because of WHY. Returns whether the next member gets that error;
+ * otherwise it runs again. A read may succeed on its own, and so may any command if memory or
+ * another hash tag was the reason. A plain write needs fewer replicas than a leader that pops. */
 static bool
 shares_refusal(const struct write_convoy *v, enum outcome_kind why)
 {
@@ -148,8 +152,8 @@ has_reply(const struct write_convoy *v)
 
 /* ---------------------------------------------------------------- replies */
 
-/* An unconfirmed plan has no replies that show which members have run. Only a plain first command is
- * never skipped, and the block of an ordinary plan. */
+/* The error of an unconfirmed plan says that the write was executed, but without replies it is
+ * unknown which members were skipped. So those that may have been get "interrupted" instead. */
 static void
 reply_failure(const struct write_convoy *v)
 {
@@ -161,7 +165,8 @@ reply_failure(const struct write_convoy *v)
 	resp_plan_reply_failure(p, may_be_skipped && txn_result(p->txn, &why) == TXN_UNCONFIRMED);
 }
 
-/* The primary counts neither an attempt nor its error. Returns whether this has replied. */
+/* Counts an attempt in the command statistics, which its primary has not done. If its reply is an
+ * error, sends that through resp_error, which counts errors, and returns true. */
 static bool
 count_attempt(struct conn *c, struct resp_plan *p, unsigned op)
 {
@@ -175,7 +180,7 @@ count_attempt(struct conn *c, struct resp_plan *p, unsigned op)
 	return true;
 }
 
-/* Whether the reply to the present EXEC is one error. */
+/* Whether the current EXEC gets one error in place of an array of replies. */
 static bool
 is_in_failed_block(const struct write_convoy *v)
 {
@@ -185,17 +190,19 @@ is_in_failed_block(const struct write_convoy *v)
 static void
 end_reply(struct write_convoy *v)
 {
+	ASSERT(v->stage == CONVOY_REPLIES);
 	plan_count(v->plan, 1);
 	v->answered++;
 	v->stage = v->is_in_block ? CONVOY_CONSUMES : CONVOY_DECIDES;
 }
 
-/* The next command of the plan is off the input. */
+/* The plan's next command has left the input. In a failed block it gets no separate reply. */
 static void
 begin_reply(struct conn *c, struct write_convoy *v)
 {
 	const struct planned *command = plan_command_at(v->plan, v->answered);
 
+	ASSERT(v->stage == CONVOY_DECIDES || v->stage == CONVOY_CONSUMES);
 	v->stage = CONVOY_REPLIES;
 	if (resp_plan_has_failed(v->plan)) {
 		if (!v->is_in_block)
@@ -211,7 +218,7 @@ begin_reply(struct conn *c, struct write_convoy *v)
 	}
 }
 
-/* The input begins behind a MULTI. Replies up to the head of the reply to its EXEC. */
+/* The input begins behind a MULTI. Sends QUEUED for each command, and begins the reply to EXEC. */
 static void
 begin_block(struct conn *c, struct write_convoy *v)
 {
@@ -236,14 +243,15 @@ begin_block(struct conn *c, struct write_convoy *v)
 	v->is_in_block = true;
 }
 
-/* CALL is the next command of a member that has a reply, or comes before one. */
+/* CALL has just left the input. It is part of a member that has a reply, or precedes one. */
 static void
 consume(struct write_convoy *v, const struct resp_call *call)
 {
 	struct conn *c = call->conn;
 	const unsigned op = call->cmd->op;
 
-	if (v->lanes == NULL) /* they may yet write, so CLIENT PAUSE has to see an EXEC */
+	ASSERT(v->stage == CONVOY_CONSUMES);
+	if (v->lanes == NULL) /* lanes may yet write, so CLIENT PAUSE must still see an EXEC */
 		store_relaxed(&c->session->last_op, call->cmd->op);
 	v->messages -= is_publish(call);
 	if (op == OP_RESP_MULTI || op == OP_RESP_EXEC)
@@ -319,6 +327,7 @@ decide_in_lanes(struct conn *c, struct write_convoy *v)
 static void
 decide(struct conn *c, struct write_convoy *v)
 {
+	ASSERT(v->stage == CONVOY_DECIDES);
 	if (v->lanes != NULL) {
 		decide_in_lanes(c, v);
 	} else if (!has_reply(v)) {
@@ -357,14 +366,15 @@ reply(struct conn *c, struct write_convoy *v)
 
 /* ---------------------------------------------------------------- the report */
 
-/* Without followers, a block and a blocking command are better off on their usual paths. After a
- * failover the members of a mixed convoy could have several primaries, so it is tried only once. */
+/* A block or an attempt without followers saves no sync, and returns to its usual path. A plan with
+ * several hash tags is tried only once, because a failover can give them different primaries. */
 static void
 gather(struct conn *c, struct write_convoy *v)
 {
 	struct resp_plan *p = v->plan;
 	const bool has_followers = convoy_take_members(c, v);
 
+	ASSERT(v->stage == CONVOY_GATHERS);
 	if (!has_followers &&
 	    (v->has_leading_block || p->commands.failed || is_attempt(plan_command_at(p, 0)))) {
 		c->gathers = false;

@@ -1,18 +1,17 @@
-/* server/resp/convoy/write_convoy.h: lets pipelined writes that need a plan share their sync.
+/* server/resp/convoy/write_convoy.h: lets pipelined writes that need a plan share one sync.
  *
- * Several keys, a program or a receipt (receipt.h) require a plan. A connection runs one plan at a time,
- * and that ends only when its writes are confirmed. So the commands behind such a write join its plan
- * as *followers*. The *members* are independent, like the scripts of a convoy: the primary admits each
- * on its own, and may skip the last ones. A member is one of these:
- *
- *	a command
- *	a block      MULTI, its commands and EXEC. It is admitted, refused or skipped whole
- *	an attempt   a blocking command. If it finds nothing, it counts as skipped
- *
- * A follower stays in the input until it has its reply, so a skipped one simply runs next. A skipped
- * first member runs without a convoy.
- * Blocks for several primaries need a plan for each: see convoy_lanes.c.
- * PING, ECHO, SELECT and PUBLISH stay out of the plan, and run when their replies are due.
+ * With --sync=always or --sync-replicas, a write needs a plan if it has several keys, is a program,
+ * or gets a receipt (plan/receipt.h). A connection runs one plan at a time, and a plan ends only
+ * when its writes are confirmed, so a pipeline would wait for one sync per command. A
+ * *write convoy* puts the first write, its *leader*, and the commands after it, its *followers*,
+ * into the same plan. For example, a client of node A in a durable cluster pipelines
+ * RPUSH {q}jobs j1, INCR {q}count and RPUSH {q}jobs j2, and node B is the primary of {q}. A sends
+ * all three in one message, and B runs them and syncs once. Each *member* of the convoy is a single
+ * command, a whole MULTI *block*, or an *attempt*: a blocking command such as BLPOP, run without
+ * waiting. The members are not atomic together, and B may skip the last ones. A follower stays in
+ * the client's input until it has its reply, so a skipped follower is simply the next command; a
+ * skipped leader runs again without a convoy. PING, ECHO, SELECT and PUBLISH stay out of the plan,
+ * and run when their replies are due.
  *
  * The worker that owns the connection calls all functions.
  */
@@ -25,24 +24,24 @@
 
 struct resp_plan;
 
-/* Runs CALL, which needs no locks, as the report of its connection. False if it needs no receipt. */
+/* Makes CALL, a command with one key, the leader of a convoy. False if it needs no receipt. */
 bool write_convoy_run(const struct resp_call *call);
 
-/* Runs CALL, which needs a plan, in the same way. False if it can have no followers. */
+/* Makes CALL, which needs a plan, the leader of a convoy. False if it can have no followers. */
 bool write_convoy_lead(const struct resp_call *call);
 
 /* The same for CALL, which has RESP_BLOCKING. Also false if it does not ask to wait. */
 bool write_convoy_attempt(const struct resp_call *call);
 
-/* C has just executed MULTI, and has further input. May begin a report, which leaves the block in the
- * input unless it has followers. */
+/* C has just executed MULTI, and has further input. May begin a convoy that the block leads. If the
+ * convoy finds no followers, it ends, and leaves the block in the input. */
 void write_convoy_lead_block(struct conn *c);
 
-/* Before each step of any report of C, which may take commands off INPUT. */
+/* Call this before each step of a report of C. A convoy takes its followers off INPUT. */
 void write_convoy_lend_input(struct conn *c, struct slice *input);
 
-/* On the primary: whether the next member of P, a convoy of either kind, may run.
- * If not, it has its reply or is skipped. */
+/* On the primary: whether the next member of P, a write convoy or a script convoy, may run. If not,
+ * the member has got an error as its reply, or is skipped. */
 bool write_convoy_admit(struct resp_plan *p);
 
 #endif

@@ -6,7 +6,7 @@
 #include "server/resp/convoy/write_convoy.h"
 #include "server/resp/plan/plan_impl.h"
 
-/* No member begins behind so many commands of the input, and none ends behind twice as many. */
+/* A member must begin within this many commands of the input, and end within twice as many. */
 #define CONVOY_FOLLOWERS_MAX 511u
 
 /* The plan's reply to each command of a block that has found no room. It is no valid reply, so it
@@ -14,11 +14,11 @@
 #define CONVOY_BLOCK_REFUSED SLICE_LITERAL("-")
 
 enum convoy_stage {
-	CONVOY_GATHERS,  /* it has yet to take its followers */
+	CONVOY_GATHERS,  /* it has yet to choose its followers */
 	CONVOY_RUNS,     /* its plan is under way */
-	CONVOY_DECIDES,  /* whether the plan answers the next member */
+	CONVOY_DECIDES,  /* it checks whether the plan has a reply for the next member */
 	CONVOY_CONSUMES, /* it takes that member's commands off the input */
-	CONVOY_REPLIES,  /* to the command ANSWERED of the plan */
+	CONVOY_REPLIES,  /* it writes the reply to the plan's command number ANSWERED */
 	CONVOY_IS_OVER,
 };
 
@@ -29,23 +29,23 @@ struct first_key {
 };
 
 struct write_convoy {
-	struct conn_report report;  /* the first member */
-	struct resp_plan *plan;     /* with LANES: that of the present lane, which owns it */
+	struct conn_report report;  /* must be the first field */
+	struct resp_plan *plan;     /* with LANES: borrowed from the current lane */
 	struct convoy_lanes *lanes; /* NULL unless its members have several primaries */
-	struct slice *input;        /* valid during a step */
+	struct slice *input;        /* the client's; valid during a step of the report */
 	struct conn_report *nested; /* of a command that runs outside the plan */
 	enum convoy_stage stage;
-	size_t answered;  /* commands of the plan */
+	size_t answered;  /* how many commands of PLAN have been answered */
 	bool is_in_block; /* it is writing the reply to an EXEC */
-	bool is_refused;  /* the block that it has last begun to answer has found no room */
+	bool is_refused;  /* with IS_IN_BLOCK: the primary had no room for the block */
 
 	unsigned messages; /* PUBLISH and SPUBLISH among its members that are still in the input */
 	bool is_mixed;     /* its members have different hash tags */
 
-	/* About its first member. */
+	/* About the leader. */
 	bool has_leading_block; /* it is a block, whose MULTI has been executed */
-	bool pops;              /* a plain write must not wait or fail by the rules for pops */
-	bool may_be_passed;     /* it is a command that is no pop, and convoy_may_pass */
+	bool pops;              /* it is a pop; only then may its followers be pops */
+	bool may_be_passed;     /* it is a single command that is no pop, and convoy_may_pass */
 	struct first_key key;
 };
 
@@ -91,7 +91,7 @@ has_one_primary(const struct worker *w)
 	return w->cluster == NULL || topology_is_single(w->cluster->topology);
 }
 
-/* Makes P, a plan of C, that of a convoy. False if memory is out. */
+/* Marks P, a plan of C, as a convoy's plan. False if memory is out. */
 static inline bool
 convoy_claim_plan(struct conn *c, struct resp_plan *p)
 {
@@ -109,7 +109,7 @@ is_attempt(const struct planned *command)
 	return command->place == PLACE_ATTEMPT;
 }
 
-/* The command of P behind the member that begins with the command FIRST. */
+/* The number of the first command of P after the member that begins with command FIRST. */
 static inline size_t
 convoy_member_end(const struct resp_plan *p, size_t first)
 {
@@ -128,19 +128,19 @@ bool convoy_take_call(struct conn *c, struct slice *bytes, struct stored_call *s
 /* Whether CALL, outside a block, waits if it finds nothing. It may err towards true. */
 bool convoy_may_block(const struct resp_call *call);
 
-/* Whether CALL lets its member pass earlier ones for other primaries, as in short_multi. A push may
- * announce what those have written, and a lane cannot hand a blocking command to blocking.c. */
+/* Whether CALL may take effect before earlier commands for other primaries. A push may not, because
+ * it can announce what they have written. Nor may a blocking command: a lane cannot wait. */
 bool convoy_may_pass(const struct resp_call *call);
 
-/* Whether CALL, a client's write that needs a plan, can be the first member of a convoy; and whether
- * the MULTI that C has just executed can. */
+/* Whether CALL, a client's write that needs a plan, can lead a convoy. The second function
+ * asks the same for the block whose MULTI C has just executed. */
 bool convoy_may_lead(const struct resp_call *call);
 bool convoy_block_may_lead(const struct conn *c);
 
 /* Adds CALL, which is in no block, to the plan P of a convoy. It will run with DIALECT. */
 void convoy_add_alone(struct resp_plan *p, const struct resp_call *call, uint16_t dialect);
 
-/* Adds MEMBERS, which are in the input of C, to P. With IS_IN_BLOCK they may begin behind a MULTI. */
+/* Adds MEMBERS, a part of C's input, to P. IS_IN_BLOCK: their first MULTI has been executed. */
 void convoy_add_members(
     struct conn *c, struct resp_plan *p, struct slice members, bool is_in_block);
 
@@ -151,7 +151,7 @@ int convoy_mixing_primary(struct worker *w, uint32_t point);
  * there is no follower. */
 bool convoy_take_members(struct conn *c, struct write_convoy *v);
 
-/* The plan of V has answered all that it is going to. Sets which followers C takes next time. */
+/* The plan of V has no more replies. Adjusts how many followers the next convoy of C takes. */
 void convoy_adapt(struct conn *c, const struct write_convoy *v);
 
 /* ---------------------------------------------------------------- convoy_lanes.c */
@@ -164,17 +164,17 @@ void convoy_lanes_fini(struct write_convoy *v);
 /* resp_plan_run for all lanes. */
 bool convoy_lanes_run(struct write_convoy *v);
 
-/* Whether a block may have run, and an earlier one not. */
+/* Whether closing the connection could leave a gap: a block has run, and an earlier one not. */
 bool convoy_lanes_owe(const struct write_convoy *v);
 
-/* Makes the lane of the next block the present one. False, after convoy_adapt, if no block is left. */
+/* Switches V to the lane of the next block. False, after convoy_adapt, if no block is left. */
 bool convoy_lanes_turn(struct conn *c, struct write_convoy *v);
 
-/* That block gets its reply now. Returns whether it is the first. */
+/* The next block gets its reply now. Returns whether it is the leader. */
 bool convoy_lanes_take_block(struct write_convoy *v);
 
-/* That block has had no effect. Starts a new plan for its lane. If memory is out, or the user of C
- * has lost a permission for that plan, breaks the output of C instead. */
+/* The next block has had no effect, so this starts a new plan for its lane. If memory is out, or
+ * the user of C has lost a permission for that plan, breaks the output of C instead. */
 void convoy_lanes_plan_again(struct conn *c, struct write_convoy *v);
 
 #endif

@@ -1,9 +1,14 @@
 /* server/resp/script/convoy.c: runs consecutive scripts of a pipeline together.
  *
- * A *convoy* has one plan for each primary, and the plans run at the same time. Scripts that share a
- * key share a plan, so they keep their order. A plan is tried once, and may skip its last scripts
- * (resp_plan_make_convoy). A script that has not run gets a plan of its own when its reply is due.
- * With several plans, later scripts may have run by then, so the convoy owes it (server/core/finish.h).
+ * A script needs a plan, and a connection waits for each plan, so every script of a pipeline would
+ * cost a transaction and a round trip. A *script convoy* has one plan for each primary instead, and
+ * the plans run at the same time. For example, a client of node A pipelines EVALSHA three times,
+ * with the keys x, y and z, where node B has x and z, and node C has y. A sends the first and third
+ * script to B and the second to C, and replies in the client's order when both plans have ended.
+ * Scripts that share a key share a plan, so they keep their order. A primary may skip the last
+ * scripts of its plan (convoy/convoy_admit.c), and each of those gets its own plan when its reply
+ * is due. Another primary may have run a later write by then, so a convoy with several plans that
+ * write is finished even if its client has left (server/core/finish.h).
  */
 #include <stdlib.h>
 #include <sys/param.h>
@@ -30,17 +35,17 @@
 #define EXPECTED_BYTES 2048u
 
 struct convoy {
-	struct conn_report report; /* the first member */
+	struct conn_report report; /* must be the first field */
 	struct buffer commands;    /* counted */
 	struct slice unanswered;   /* of COMMANDS */
-	bool has_left;             /* it takes no more scripts */
-	bool writes;               /* all of its scripts may, or none */
+	bool has_left;             /* it has departed, and takes no more scripts */
+	bool writes;               /* either all of its scripts may write, or none */
 	unsigned count, answered, plan_count;
 	struct resp_plan *replying; /* has the next reply; NULL: not known yet */
 	struct resp_plan *alone;    /* of the next script, if that has not run with the others */
 	struct resp_plan *plans[CONVOY_SCRIPTS];
-	int nodes[CONVOY_SCRIPTS];       /* of each plan */
-	uint8_t plan_of[CONVOY_SCRIPTS]; /* of each script */
+	int nodes[CONVOY_SCRIPTS];       /* the primary of each plan */
+	uint8_t plan_of[CONVOY_SCRIPTS]; /* for each script, its index in PLANS */
 };
 
 /* ---------------------------------------------------------------- taking scripts */
@@ -61,7 +66,7 @@ find_primary(const struct resp_call *call, int *node)
 	return true;
 }
 
-/* Whether CALL, a follower whose keys are NODE's, needs none of the effects of redirect_admit. */
+/* Whether CALL, a follower whose primary is NODE, can bypass redirect_admit: it gets no MOVED. */
 static bool
 stays_here(const struct resp_call *call, int node)
 {
@@ -73,7 +78,8 @@ stays_here(const struct resp_call *call, int node)
 	    redirect_would_admit(call);
 }
 
-/* Adds CALL to the plan of its primary, if it may go with the scripts before it. */
+/* Adds CALL to the plan of its primary. False if it may not run with the earlier scripts. A script
+ * that may push to a queue must not overtake any of them, so they must all be in its plan. */
 static bool
 join(struct convoy *v, const struct resp_call *call)
 {
@@ -81,6 +87,7 @@ join(struct convoy *v, const struct resp_call *call)
 	unsigned i = 0;
 	int node;
 
+	ASSERT(v->has_left && v->answered == 0 && v->count < CONVOY_SCRIPTS);
 	if (call->key == NULL || ((call->row->flags & CMD_WRITE) != 0) != v->writes ||
 	    !resp_is_permitted(call) || (order = script_order_of(call)) == SCRIPT_ALONE ||
 	    can_tear(call) || !find_primary(call, &node) ||
@@ -126,7 +133,7 @@ parse_ahead(struct conn *c, struct ahead *a, struct slice bytes, unsigned most)
 	}
 }
 
-/* Whether CMD, which has KEY, has joined V. */
+/* Tries to add CMD, which has KEY, to V. script_run has already copied the first script. */
 static bool
 take(struct conn *c, struct convoy *v, struct command *cmd, struct store_key *key)
 {
@@ -146,8 +153,8 @@ take(struct conn *c, struct convoy *v, struct command *cmd, struct store_key *ke
 	return has_joined;
 }
 
-/* Has the scripts at the front of BYTES join V, and takes them off. The look-ahead grows with each
- * success, so that no more is parsed in vain than has joined. */
+/* Moves scripts from the front of BYTES into V. The look-ahead grows with each success, so that a
+ * script that cannot join wastes little parsing. */
 static void
 take_all(struct conn *c, struct convoy *v, struct slice *bytes)
 {
@@ -179,13 +186,15 @@ next_command(const struct convoy *v)
 	return command;
 }
 
-/* The plan that has the next reply. NULL after an error reply. Permissions may have changed. */
+/* Returns the plan that has the next reply, or NULL after an error reply. A script that has not run
+ * gets its own plan, and is authorized again, because permissions may have changed. */
 static struct resp_plan *
 next_plan(struct conn *c, struct convoy *v)
 {
 	struct resp_plan *shared = v->count > 0 ? v->plans[v->plan_of[v->answered]] : NULL;
 	struct stored_call s;
 
+	ASSERT(v->has_left && v->alone == NULL);
 	if (shared != NULL && !resp_plan_has_skipped(shared))
 		return shared;
 	if (!stored_call_init(&s, c, next_command(v)))
@@ -198,7 +207,7 @@ next_plan(struct conn *c, struct convoy *v)
 	return v->alone;
 }
 
-/* A plan that is under way holds the output back, so replies begin when all are over. */
+/* A running plan holds the output back, so the replies begin only when all plans are over. */
 static enum report_result
 convoy_more(struct conn *c, struct conn_report *report)
 {
@@ -281,8 +290,8 @@ script_run(const struct resp_call *call)
 	report_begin(c, &v->report);
 }
 
-/* The plans start in the same step, so the keys still have these primaries. Since script_run, the
- * server may have changed, but the client has run no command. */
+/* The plans start in this same step, so the keys keep the primaries found here. The guards are
+ * checked again, because the server's state may have changed since script_run. */
 void
 script_take_followers(struct conn *c, struct slice *input)
 {
