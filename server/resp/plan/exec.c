@@ -29,7 +29,7 @@
 #include "server/resp/plan/split_write.h"
 #include "server/resp/tracking.h"
 
-/* One call of the report plans or answers at most so many commands, and plans so many bytes. */
+/* One call of the report handles at most this many commands, and plans this many bytes. */
 #define COMMANDS_AT_ONCE 1024u
 #define BYTES_AT_ONCE    ((size_t)256 << 10)
 
@@ -37,25 +37,23 @@
 enum queued { QUEUED_PLANNED, QUEUED_KEYLESS, QUEUED_DENIED, QUEUED_UNPAIRED };
 
 struct execution {
-	struct conn_report report; /* the first member */
+	struct conn_report report; /* must be the first field */
 	struct conn *conn;
 	struct resp_multi *multi;
-	struct buffer
-	    stretch;       /* the present one: like the queue, without planned commands' bytes */
-	struct slice rest; /* of STRETCH: the commands that have no reply yet */
-	struct slice unplanned;     /* the commands behind it, in the queue */
-	size_t discarded;           /* bytes of the queue whose memory is released */
-	uint16_t dialect;           /* of the first of them */
-	bool is_planned;            /* the stretch has all of its commands */
-	struct resp_plan *plan;     /* of that stretch; NULL if it has no keys */
+	struct buffer stretch;  /* like the queue, but a planned command has only its first byte */
+	struct slice rest;      /* of STRETCH: the commands that have no reply yet */
+	struct slice unplanned; /* of the queue: the commands after the stretch */
+	size_t discarded;       /* bytes of the queue whose memory is released */
+	uint16_t dialect;       /* of the first command in UNPLANNED */
+	bool is_planned;        /* the stretch has all of its commands */
+	struct resp_plan *plan; /* of that stretch; NULL if it has no keys */
 	struct conn_report *nested; /* of a command without keys */
-	size_t
-	    effects; /* commands of the stretch that run with their replies, and have not ended */
-	bool is_effect;            /* NESTED is one of them */
-	bool has_replied;          /* its replies have begun */
-	bool has_begun;            /* the head of the reply is written */
-	bool has_failed;           /* PLAN has: no more commands run */
-	bool writes_on;            /* with SPLIT: a write may follow PLAN */
+	size_t effects;   /* unfinished commands of the stretch for which has_effect holds */
+	bool is_effect;   /* NESTED is one of them */
+	bool has_replied; /* the replies of the stretch have begun */
+	bool has_begun;   /* the head of the reply to EXEC is written */
+	bool has_failed;  /* PLAN has failed, so no more commands run */
+	bool writes_on;   /* with SPLIT: a write may follow PLAN */
 	struct split_write *split; /* NULL unless the writes are split */
 	const char *next_write;    /* in the queue: see may_write_later */
 };
@@ -148,7 +146,8 @@ begin_stretch(const struct conn *c, struct execution *e)
 	e->is_planned = e->has_replied = e->writes_on = false;
 }
 
-/* Returns where the first of COMMANDS begins that may write, or their end. The search is bounded. */
+/* Returns the first of COMMANDS that may write, or their end. The search is bounded, and a command
+ * that it does not examine counts as a write. */
 static const char *
 find_write(struct conn *c, struct slice commands)
 {
@@ -176,7 +175,8 @@ may_write_later(struct conn *c, struct execution *e)
 	return e->next_write < e->unplanned.ptr + e->unplanned.len;
 }
 
-/* LAST has ended the stretch. False if memory is out. */
+/* LAST has ended the stretch. Begins a split write if the block writes in several parts. False if
+ * memory is out. */
 static __attribute__((noinline)) bool
 note_split(struct execution *e, const struct resp_call *last)
 {
@@ -200,6 +200,7 @@ plan_one(struct conn *c, struct execution *e, struct slice entry)
 	enum queued kind;
 	bool good = true;
 
+	ASSERT(!e->is_planned && !e->has_replied);
 	if (!stored_call_init(&s, c, slice_of(entry.ptr + 1, entry.len - 1)))
 		return false;
 	kind = kind_of(&s.call, e->dialect);
@@ -223,7 +224,7 @@ plan_one(struct conn *c, struct execution *e, struct slice entry)
 	return good && !e->stretch.failed;
 }
 
-/* The plan has a copy, and its primaries get another. */
+/* Releases the planned part of the queue, because the plan and its primaries hold copies. */
 static void
 discard_planned(struct execution *e)
 {
@@ -255,13 +256,14 @@ plan_some(struct conn *c, struct execution *e)
 
 /* ---------------------------------------------------------------- the reply */
 
-/* The executor finds the connection as it would outside a transaction, and its report runs within
- * this one. False if it has closed the connection. */
+/* Executes CALL as if the connection were outside a transaction. A report that CALL begins becomes
+ * e->nested, which execution_more finishes first. False if CALL has closed the connection. */
 static bool
 run_keyless(struct conn *c, struct execution *e, const struct resp_call *call)
 {
 	bool is_open;
 
+	ASSERT(e->has_replied && !e->has_failed && e->nested == NULL);
 	report_suspend(c);
 	resp_execute(call);
 	is_open = c->state != CONN_CLOSING;
@@ -299,12 +301,13 @@ reply_to(struct conn *c, struct execution *e, struct slice entry)
 	return is_open ? REPORT_DONE : REPORT_CLOSE;
 }
 
-/* The plan of the present stretch is over. False if its failure is the whole reply. */
+/* Begins the reply to EXEC, unless that is done. False if the plan's failure is the whole reply. */
 static bool
 begin_reply(struct conn *c, struct execution *e)
 {
 	bool is_aborted = false;
 
+	ASSERT(e->is_planned && (e->plan == NULL || e->plan->over));
 	e->has_failed = e->plan != NULL && resp_plan_has_failed(e->plan);
 	if (e->multi->watch != NULL && !e->has_failed)
 		e->has_failed = is_aborted = receipt_shows_abort(e->plan);
@@ -341,11 +344,13 @@ reply_some(struct conn *c, struct execution *e)
 	}
 	if (e->rest.len > 0 || e->unplanned.len > 0 || e->nested != NULL)
 		return REPORT_MORE;
-	/* A final flush is still on its way. An empty stretch ends the split write after it. */
+	/* A final flush may still be under way, so an empty stretch follows to end the split
+	 * write. */
 	return e->split != NULL ? REPORT_MORE : REPORT_DONE;
 }
 
-/* Returns whether the plan is over. A slow reader of the last replies delays no backup. */
+/* Returns whether the plan is over. A split write ends with its last write, not with the last
+ * reply, so that a slow reader delays no backup. */
 static bool
 run_plan(struct execution *e)
 {
@@ -358,7 +363,8 @@ run_plan(struct execution *e)
 	return true;
 }
 
-/* The replies of earlier requests may wait for the client, so no block begins behind them. */
+/* A block whose first stretch has no plan waits for forwarded requests, as a plan would. Their
+ * replies may wait for the client to read, which a block that has begun must not depend on. */
 static bool
 awaits_earlier(const struct conn *c, const struct execution *e)
 {
@@ -404,7 +410,7 @@ execution_owes(const struct conn_report *report)
 	return e->effects > 0 || e->unplanned.len > 0 || (e->has_begun && !e->has_replied);
 }
 
-/* The plan may use the watch until it is freed. */
+/* The plan may use the watch in e->multi, so the plan is freed first. */
 static void
 execution_free(struct conn_report *report)
 {

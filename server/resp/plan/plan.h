@@ -1,11 +1,19 @@
 /* server/resp/plan/plan.h: commands with keys, run as one transaction (server/txn/txn.h).
  *
- * A plan turns its commands into steps for their keys' primaries, and joins the replies:
+ * A *plan* turns Redis commands into *steps* for the primaries of their keys, and joins the
+ * replies. It sends the steps in *rounds* while the keys stay locked, and needs another round
+ * whenever a step depends on an earlier reply. For example, a client of node A uses the key x of
+ * node B and y of node C. MSET x 1 y 2 takes one round, with MSET x 1 for B and MSET y 2 for C.
+ * RENAME x y takes three: it reads the items, puts y on C, and deletes x on B. A script needs a
+ * round for each command that it issues, so if it is known to use only keys of B, A sends the whole
+ * plan there. A's transaction is then a *guest* with one round. B is its *host*: it builds the same
+ * plan, runs the rounds locally, and returns the replies. Convoys and plans with a receipt travel
+ * in the same way. A command is planned as one of:
  *
  *	whole      all keys of the command have one primary, which executes it as it is
- *	split      MGET, MSET, DEL, UNLINK, EXISTS, TOUCH, _lookup: the same command for each key on its own
- *	gathered   the others (gathered.h): a round each to read the items, to put, and to delete
- *	programs   program.h: a round for each command that they issue
+ *	split      MGET, MSET, DEL, UNLINK, EXISTS, TOUCH, _lookup: the same command for each key
+ *	gathered   other commands (keys/gathered.h): a round each to read, to put, and to delete
+ *	program    program.h: a round for each command that it issues
  *
  * The worker that owns the connection calls all functions.
  */

@@ -1,5 +1,5 @@
-/* server/resp/plan/plan_memory.c: makes and frees plans. A worker keeps some for the next commands, with
- * their transactions and small buffers, because a new one takes a dozen allocations. */
+/* server/resp/plan/plan_memory.c: makes and frees plans. A new plan takes a dozen allocations, so a
+ * worker keeps finished plans as spares, with their transactions and small buffers. */
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,7 +47,6 @@ kept_bytes(const struct resp_plan *p)
 	    txn_kept_bytes(p->txn);
 }
 
-/* NULL if there is none. */
 static struct resp_plan *
 take_spare(struct program_worker *pw)
 {
@@ -90,7 +89,8 @@ plan_with_txn(struct conn *c, const struct txn_ops *ops)
 	return p;
 }
 
-/* Steps can leave a draft of a structure on their connection. */
+/* A plan is not kept if a step has left a draft of a structure on its transaction's inner
+ * connection, because the next transaction would inherit that draft. */
 static bool
 is_reusable(const struct resp_plan *p)
 {

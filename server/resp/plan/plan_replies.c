@@ -1,4 +1,4 @@
-/* server/resp/plan/plan_replies.c: what the client of a plan gets when that is over: see plan.h. */
+/* server/resp/plan/plan_replies.c: sends the replies or the error of a finished plan (plan.h). */
 #include <stdio.h>
 #include <string.h>
 
@@ -24,7 +24,8 @@ resp_plan_has_begun(const struct resp_plan *p)
 	return p != NULL && p->started && (p->over || !txn_is_idle(p->txn));
 }
 
-/* The replies of several parts are not joined yet, so such a plan always may have. */
+/* Whether a reply of P may contain popped data. If several commands ran on several primaries, their
+ * replies are not joined yet, so this assumes that one does. */
 static bool
 may_have_data(const struct resp_plan *p)
 {
@@ -41,7 +42,7 @@ may_have_data(const struct resp_plan *p)
 	return false;
 }
 
-/* Each pop of a convoy is a request of its own. Some of them may have been skipped. */
+/* Each pop of a convoy counts as a request of its own, even if it may have been skipped. */
 static void
 count_undelivered(const struct resp_plan *p, enum delivery_failure why)
 {
@@ -71,7 +72,7 @@ plan_check_delivery(const struct resp_plan *p)
 
 #define INTERRUPTED_MAX (OUTCOME_TEXT_MAX + 80)
 
-/* An outcome may claim that nothing was changed, which holds only for the last portion. */
+/* Cuts "nothing was changed" from the text of WHY, because earlier writes may have been applied. */
 static void
 explain_interrupted(struct conn *c, const struct outcome *why, char error[INTERRUPTED_MAX])
 {
@@ -115,6 +116,7 @@ resp_plan_reply_failure(struct resp_plan *p, bool is_portion)
 	struct outcome why;
 	const enum txn_result result = txn_result(p->txn, &why);
 
+	ASSERT(p->over);
 	if (result == TXN_DONE)
 		why.kind = OUTCOME_NO_MEMORY;
 	if (result != TXN_CONFLICT && p->client->session != NULL &&
@@ -130,12 +132,14 @@ resp_plan_reply_failure(struct resp_plan *p, bool is_portion)
 		resp_reply_interrupted(p->client, &why);
 }
 
-/* Earlier rounds come first, and a gathered command is the last of its round. */
+/* Returns the next piece of the replies. Those of earlier rounds come first, then those of the last
+ * round. A gathered command is always the last of its round, so its reply is made last. */
 static struct slice
 next_output(struct resp_plan *p)
 {
 	struct slice piece = SLICE_LITERAL("");
 
+	ASSERT(p->over);
 	if (p->unsent.len == 0 && plan_has_pieces(p))
 		return plan_next_piece(p);
 	if (p->unsent.len == 0) {
@@ -178,7 +182,8 @@ resp_plan_report(struct resp_plan *p)
 	return REPORT_DONE;
 }
 
-/* A skipped command has an empty reply. */
+/* A skipped command has an empty reply. A failed plan counts as skipped if it cannot have written,
+ * unless it has lost its node: its script may be what made that node fail. */
 bool
 resp_plan_has_skipped(struct resp_plan *p)
 {

@@ -23,7 +23,8 @@
 
 /* ---------------------------------------------------------------- which plans get receipts */
 
-/* Release 0.5.0 has receipts only with a single primary. No primary could ask a node that is no member. */
+/* Release 0.5.0 has receipts only with a single primary. A node outside the topology gets none,
+ * because no sweep could ask it about them. */
 bool
 receipts_are_on(const struct conn *c)
 {
@@ -52,15 +53,15 @@ receipt_is_due(const struct conn *c, const struct store_key *key)
 		topology_point(c->worker->cluster->topology, slice_of(key->data, key->len)));
 }
 
-/* Release 0.4.0 has no lasting receipts, stores none for a script that returns nil, and aborts nothing. */
+/* Release 0.4.0 cannot make a receipt lasting, abort a repetition, or store a script's nil. */
 static bool
 meets_release_0_4(struct worker *w)
 {
 	return links_have_older(w, FRAME_VERSION_0_5, false);
 }
 
-/* The point of the member of P that begins with the command FIRST. A script without keys has that of
- * its database. */
+/* The point on the ring of the member of P that begins with command FIRST. A script without keys
+ * has the point of its database. */
 static uint32_t
 point_of(const struct resp_plan *p, size_t first)
 {
@@ -103,7 +104,8 @@ count_members(const struct resp_plan *p)
 	return members;
 }
 
-/* How many receipts would let P be repeated. */
+/* How many receipts P needs: one if its keys have one point, or one for each member of a convoy. 0
+ * if no receipt could prove that a replica has the writes of P. */
 static unsigned
 count_receipts(const struct resp_plan *p)
 {
@@ -182,6 +184,7 @@ receipt_add(struct resp_plan *p)
 	unsigned count;
 	uint64_t serial;
 
+	ASSERT(!p->started);
 	if (p->receipt.waits)
 		return false;
 	if (p->receipt.count > 0 || (count = count_due_receipts(p)) == 0 ||
@@ -215,8 +218,9 @@ receipt_continue(struct resp_plan *piece, const struct resp_plan *p, bool may_ex
 	txn_continue_repetition(piece->txn, p->txn);
 }
 
-/* P is repeated. If it has not run after all, it draws on the reserve. If its script leaves the point
- * of the receipt, the first attempt may have done so too, and have left writes there. */
+/* P is a repetition. A pop needs no room to start, because its receipt may hold a job. A script
+ * must not leave the point of its receipt: the first attempt may have left writes at other
+ * points. */
 static void
 admit_repetition(struct resp_plan *p)
 {
@@ -256,7 +260,8 @@ refuse_repetition(const struct resp_plan *p)
 	return NULL;
 }
 
-/* A write that a block or a pipeline's gap still needs has to run, unless it would take a job. */
+/* Whether P is withdrawn because its client is dismissed. A write that the report owes
+ * (server/core/finish.h) must still run, unless it is a pop, which would take a job. */
 static bool
 is_to_withdraw(const struct resp_plan *p)
 {
@@ -343,7 +348,9 @@ add_step(struct resp_plan *p, unsigned receipt, unsigned op, struct slice replie
 	resp_call_fini(&parsed.call);
 }
 
-/* A plan with several receipts is sent only once, so it finds one only if its pieces have passed it. */
+/* The first call adds the steps that read the receipts, and the second takes their replies. A plan
+ * with several receipts is sent only once. If it finds one, its own recovery has overtaken it, so
+ * it fails. */
 bool
 receipt_read(struct resp_plan *p)
 {
@@ -378,8 +385,9 @@ receipt_read(struct resp_plan *p)
 	return true;
 }
 
-/* An idle consumer would otherwise cause a write with each attempt, and the writes that a full node
- * refuses would use up its reserve. The reply of a script does not show whether it has written. */
+/* Whether P needs no receipt, because it has changed nothing. Otherwise an idle consumer would
+ * write with each attempt, and refused writes would use up a full node's reserve. A null reply
+ * proves this for a pop such as BLPOP, but not for a script. */
 static bool
 has_changed_nothing(const struct resp_plan *p)
 {
@@ -412,8 +420,9 @@ can_store(const struct resp_plan *p, size_t bytes)
 	return bytes <= MIN(most, store_item_max(p->worker->store));
 }
 
-/* A long read in a block of a convoy cannot be skipped, and must not cost the other members their
- * replies. With a pop, the read may be what has taken the data. REPLIES begin with the command FIRST. */
+/* Copies REPLIES, which begin with command FIRST, to TO, with an error in place of each long read
+ * in a block, so that the other members' replies fit into the receipt. Fails if P is no convoy, or
+ * if it pops: a read may then hold the data that a later command has removed. */
 static void
 omit_long_reads(const struct resp_plan *p, size_t first, struct slice replies, struct buffer *to)
 {
@@ -466,12 +475,13 @@ add_puts(struct resp_plan *p)
 	add_put(p, p->receipt.count - 1, next, rest);
 }
 
-/* A receipt that was found is written again, so that the answer waits until it is confirmed. */
+/* A receipt that was found is written again, so that the reply waits for its confirmation. */
 bool
 receipt_write(struct resp_plan *p)
 {
 	if (p->receipt.stage == RECEIPT_WRITTEN)
 		return true;
+	ASSERT(p->receipt.stage == RECEIPT_READ);
 	if (p->joined < plan_client_commands(p))
 		return false;
 	p->receipt.stage = RECEIPT_WRITTEN;

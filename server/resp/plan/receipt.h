@@ -1,22 +1,19 @@
-/* server/resp/plan/receipt.h: lets a node repeat a client's transaction whose answer a failover has lost.
+/* server/resp/plan/receipt.h: lets a node repeat a transaction whose reply a failover has lost.
  *
- * A job that BRPOP has removed on the primary and its replica would be gone if the primary crashed
- * before it answered. So the transaction also stores its replies in a hidden item, the *receipt*. The
- * receipt has the same point on the ring as the transaction's keys, so a replica has it exactly if it
- * has the writes. A transaction that finds its receipt executes nothing and answers from that, so the
- * client's node, the receipt's *owner*, can send it again.
+ * Suppose that a client of node A sends RPOP jobs in a durable cluster. The primary B removes a
+ * job, replicates that to node C, and crashes before it replies. An error would lose the job, and
+ * so would a second RPOP. So the transaction also stores its replies in a hidden item, the
+ * *receipt*. The receipt has the same point on the ring as the keys, so C has the receipt if and
+ * only if it has the writes. A, the receipt's *owner*, sends the transaction again to the new
+ * primary C. If C finds the receipt, it executes nothing and returns the stored job; otherwise it
+ * runs the RPOP. A transaction with several points gets no receipt, but a convoy gets one for each
+ * member (receipt_recovery.c). Receipts are freed by a sweep (receipt_sweep.c), and expire in case
+ * their owner never answers it. A pop may have to outwait a long outage, so its receipt is
+ * *lasting*: it expires after a day instead of a minute.
  *
- * A transaction with several points gets no receipt. A convoy whose members have different points gets
- * one for each member, and is repeated member by member (receipt_recovery.c).
- *
- * A watch does not survive a failover. So a repetition that had one and finds no receipt is *aborted*:
- * it skips all commands, and stores their empty replies. So is that of a dismissed client, which is
- * *withdrawn*: it gets what an earlier attempt has taken, but takes nothing new.
- *
- * Each transaction has one of its worker's *slots*, and a serial that rises. The primary asks the owners
- * which serials are still in their slots, and frees the other receipts (receipt_sweep.c). A receipt also
- * expires, in case its owner never answers. That of a pop may have to outwait a long outage, and so is
- * *lasting*.
+ * Two kinds of repetition only look for their receipt, and skip all commands if it is missing. A
+ * transaction with WATCH is then *aborted*, because a watch does not survive a failover. That of a
+ * dismissed client (server/core/dismiss.h) is *withdrawn*, so that it takes no new job.
  *
  * Unless noted, the worker that owns the plan calls these functions.
  */
@@ -70,7 +67,7 @@ bool receipt_add(struct resp_plan *p);
 /* CALL, the last command of P so far, is that of a receipt. On any node. */
 void receipt_declare(struct resp_plan *p, const struct resp_call *call);
 
-/* In round 0 of P, which has a receipt. False if it is too late for a repetition. */
+/* Call this in round 0 of P, which has a receipt. False if P is a repetition that must not run. */
 bool receipt_begin(struct resp_plan *p);
 
 /* On the primary, before and after the client's commands. False if P needs another round first. */
@@ -90,7 +87,7 @@ bool receipt_shows_abort(struct resp_plan *p);
 bool receipt_recovery_begin(struct resp_plan *p);
 bool receipt_recovery_run(struct resp_plan *p);
 
-/* Gives the recovery of P up. */
+/* Ends the recovery of P, whether or not it is complete. */
 void receipt_recovery_end(struct resp_plan *p);
 
 /* ---------------------------------------------------------------- receipt_slots.c */

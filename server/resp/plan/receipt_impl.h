@@ -25,7 +25,7 @@ enum {
 };
 #define RECEIPT_LASTING "lasting"
 
-/* What a name says about the owner. */
+/* The owner of a receipt, as given in the receipt's name. */
 struct receipt_owner {
 	char run[RECEIPT_RUN_LEN]; /* random, and new at each start */
 	uint32_t worker, slot;
@@ -36,18 +36,17 @@ struct receipt_owner {
 /* What has become of a transaction. The first three are sent between nodes. */
 enum fate {
 	FATE_OPEN,    /* the owner may send the transaction again, or has not answered */
-	FATE_OVER,    /* it will not, and no attempt is on its way */
-	FATE_ORPHAN,  /* it has given the transaction up, or its process or worker has ended */
-	FATE_REMOVED, /* the owner is no member, and so cannot be asked */
+	FATE_OVER,    /* the owner will not send it again, and no attempt is on its way */
+	FATE_ORPHAN,  /* the owner has given it up or has ended; an attempt may yet arrive */
+	FATE_REMOVED, /* the owner has left the cluster, and so cannot be asked */
 };
 
-/* What an item says, apart from the replies. */
+/* The contents of a receipt's item, apart from the replies. */
 struct receipt_state {
 	uint64_t serial;
-	uint64_t expiry; /* as store_view_expiry */
-	bool
-	    was_repeated; /* a transaction under this name was, so its first attempt may yet arrive */
-	bool is_spent;    /* its replies are gone. It only refuses such late attempts */
+	uint64_t expiry;   /* as store_view_expiry */
+	bool was_repeated; /* a transaction with this name was repeated, and may yet arrive */
+	bool is_spent;     /* the replies are gone, and the item only refuses late attempts */
 };
 
 /* A pass over the receipts of which this node is the primary. */
@@ -56,7 +55,7 @@ struct receipt_sweep {
 	struct worker *worker;
 	uint64_t due;   /* when ALARM rings, as worker_clock_ms; 0 = it is not set */
 	size_t written; /* bytes of the receipts that the worker has stored since the pass began */
-	uint64_t hurries_until;  /* passes follow each other closely: an older node has come */
+	uint64_t hurries_until;  /* see hurry in receipt_sweep.c */
 	size_t left;             /* names that the pass has yet to take */
 	struct buffer asked;     /* the receipts whose owners ROUND asks */
 	struct call_round round; /* it has no nodes between passes */
@@ -85,7 +84,7 @@ struct receipts {
 
 /* ---------------------------------------------------------------- receipt.c */
 
-/* Makes PIECE, a new plan with one member of P and that member's receipt, a repetition. */
+/* Marks PIECE, a new plan with one member of P and that member's receipt, as a repetition. */
 void receipt_continue(struct resp_plan *piece, const struct resp_plan *p, bool may_execute);
 
 /* ---------------------------------------------------------------- receipt_slots.c */
@@ -96,7 +95,7 @@ struct receipt_worker *receipt_worker_of(struct worker *w);
 /* Gives P a slot with a new serial, which it returns. 0 if P has to wait. */
 uint64_t receipt_take_slot(struct receipt_worker *rw, struct resp_plan *p);
 
-/* What has become of this process' transaction with OWNER's slot and SERIAL. Any worker. */
+/* The fate of this process's transaction with OWNER's slot and SERIAL. Any worker may call it. */
 enum fate receipt_fate(const struct worker *w, const struct receipt_owner *owner, uint64_t serial);
 
 /* ---------------------------------------------------------------- receipt_item.c */
@@ -115,7 +114,7 @@ bool receipt_store(struct store *st, const struct store_key *key, const struct r
 
 /* ---------------------------------------------------------------- receipt_sweep.c */
 
-/* W has stored a receipt with so many BYTES of replies. */
+/* W has stored a receipt with BYTES bytes of replies. */
 void receipt_note_stored(struct worker *w, const struct store_key *key, size_t bytes);
 
 #endif

@@ -130,8 +130,9 @@ take_serial(void *serial, struct slice part)
 	return true;
 }
 
-/* A higher serial shows that the attempt is late. On a node without room, a missing receipt may be one
- * that could not be stored. */
+/* Replies with the stored replies if the serial matches, or with null if the transaction has not
+ * run. The reply is an error if that is unknown or the replies are gone: a higher serial shows that
+ * the slot has been reused, and a node without room may have failed to store the receipt. */
 void
 resp_exec_receipt_get(const struct resp_call *call)
 {
@@ -159,7 +160,7 @@ resp_exec_receipt_get(const struct resp_call *call)
 		resp_error(call->conn, "ERR the transaction may have been executed");
 }
 
-/* The serial alone prevents a second execution. */
+/* If the replies do not fit, stores only the serial, which still prevents a second execution. */
 void
 resp_exec_receipt_put(const struct resp_call *call)
 {

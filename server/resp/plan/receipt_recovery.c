@@ -1,12 +1,13 @@
 /* server/resp/plan/receipt_recovery.c: repeats a convoy whose members have different points.
  *
- * The primary has failed before it answered. Each point has its own replica, so the next primaries may
- * have any of the members. Therefore each member becomes a plan of its own, a *piece*, with the receipt
- * that it had in the convoy. The pieces run one after another, which keeps the order of the pipeline.
- *
- * The convoy expects replies for its first members, and runs the others later. So once a member is
- * skipped or would block, or the replies are long, the later pieces only look for their receipts. If one
- * has run after all, the members in between get an error, because they cannot keep their places.
+ * Suppose that node A sends INCR x and INCR y to their primary B in one convoy, and B crashes
+ * before it replies. Node C takes over x and node D takes over y, and each may or may not have B's
+ * write. So A repeats each member as a separate plan, a *piece*, with the receipt that it had in
+ * the convoy. The pieces run one after another, which keeps the order of the pipeline. The convoy
+ * expects replies for its first members only, and runs the rest again. So once a member is skipped
+ * or would block, or the replies are long, the later pieces only look for their receipts. If such a
+ * piece has run after all, the unanswered members before it get an error, because they can no
+ * longer run before it.
  */
 #include <stdlib.h>
 
@@ -15,7 +16,7 @@
 #include "server/resp/plan/receipt_impl.h"
 
 struct recovery {
-	struct resp_plan *piece; /* of the present member; NULL if it has none yet */
+	struct resp_plan *piece; /* of the current member; NULL if it has none yet */
 	unsigned member;         /* its number */
 	size_t first;            /* its first command */
 
@@ -25,6 +26,7 @@ struct recovery {
 bool
 receipt_recovery_begin(struct resp_plan *p)
 {
+	ASSERT(p->receipt.count > 1 && p->receipt.recovery == NULL);
 	if (p->client == NULL || !txn_is_in_doubt(p->txn) ||
 	    (p->receipt.recovery = calloc(1, sizeof(*p->receipt.recovery))) == NULL)
 		return false;
@@ -45,7 +47,6 @@ receipt_recovery_end(struct resp_plan *p)
 
 /* ---------------------------------------------------------------- pieces */
 
-/* Adds the command NUMBER of P to PIECE. */
 static bool
 copy_command(struct resp_plan *piece, const struct resp_plan *p, size_t number)
 {
@@ -97,7 +98,7 @@ fail_commands(struct resp_plan *p, size_t count, const struct outcome *why)
 		plan_append_interrupted(p->client, why, &p->replies);
 }
 
-/* Whether REPLY, the first of the member with COMMAND, leaves that member to run later. */
+/* Whether REPLY, the first of a member, shows that the member was skipped or has to block. */
 static bool
 is_unanswered(const struct planned *command, struct slice reply)
 {
@@ -142,6 +143,7 @@ receipt_recovery_run(struct resp_plan *p)
 {
 	struct recovery *r = p->receipt.recovery;
 
+	ASSERT(r != NULL && p->client != NULL && !p->over);
 	for (; r->member < p->receipt.count; r->member++) {
 		if (r->piece == NULL)
 			r->piece = make_piece(p, r);

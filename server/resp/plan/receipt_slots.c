@@ -1,6 +1,12 @@
 /* server/resp/plan/receipt_slots.c: which transactions this node may still send again.
  *
- * A worker stores a serial in its slot before it sends the transaction. A primary asks only about
+ * A transaction with a receipt holds one of its worker's *slots* until it will not be sent again,
+ * and gets a *serial*, which rises with each transaction. The slot is part of the receipt's name,
+ * so receipts overwrite each other, and the serial distinguishes them. For example, node A sends
+ * INCR n to node B with slot 0 and serial 7, and later another INCR n with slot 0 and serial 8. B
+ * finds the receipt with serial 7, so the second INCR has not run, and B executes it. If B's sweep
+ * asks about serial 7, A answers that it is over, because slot 0 no longer holds it. Any worker of
+ * A may give that answer: a serial is stored before its transaction is sent, and B asks only about
  * receipts that it has, so the answering worker sees that serial or a later state of the slot.
  */
 #include <stdlib.h>
@@ -62,6 +68,7 @@ take_free_slot(struct receipt_worker *rw, struct resp_plan *p)
 uint64_t
 receipt_take_slot(struct receipt_worker *rw, struct resp_plan *p)
 {
+	ASSERT(!p->started && p->receipt.count == 0);
 	if (p->receipt.waits)
 		return 0;
 	if (p->receipt.slot == 0 && !take_free_slot(rw, p)) {
@@ -81,7 +88,7 @@ end_wait(struct receipt_worker *rw, struct resp_plan *p)
 	p->receipt.waits = false;
 }
 
-/* Whether an attempt of P, which has a slot, may still arrive at a primary that has its receipt. */
+/* Whether P has failed after a repetition or a recovery, so that an attempt may yet arrive. */
 static bool
 is_given_up(const struct resp_plan *p)
 {

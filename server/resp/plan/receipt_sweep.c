@@ -1,18 +1,16 @@
-/* server/resp/plan/receipt_sweep.c: a primary frees the receipts that nobody can ask for.
+/* server/resp/plan/receipt_sweep.c: a primary frees the receipts that no node can ask for.
  *
- * A *pass* takes the names that the store has listed (slab/hidden.h), and asks the owner of each receipt
- * about it. A pass begins every second while there are receipts, and at once when a worker has stored
- * its share of a 64th of the memory. So receipts take that much, beside those that are still needed.
+ * Only its owner knows whether a receipt is still needed, so in each *pass* a primary takes the
+ * names that the store has listed (slab/hidden.h), and asks the owners. For example, node B has the
+ * receipt of an RPOP from node A. If A sent the RPOP once and has the reply, B deletes the receipt.
+ * If A has repeated the RPOP or given it up, an attempt may still be on its way, and would pop
+ * again. So B marks the receipt as *spent*: it loses its replies, and refuses that attempt until it
+ * expires. If A does not answer, it may be partitioned and need the receipt later, so B keeps it,
+ * unless A's worker has announced its stop or A has been removed. A pass begins every second while
+ * there are receipts, and at once when a worker has stored its share of a 64th of the memory.
  *
  *	question   for each receipt: [run 16][worker 4][slot 4][serial 8]
  *	answer     for each receipt: [enum fate 1]
- *
- * A receipt is deleted only if its transaction was sent once and is over. In any other case an attempt
- * may still be on its way, and would run a second time. So the receipt is *spent* instead: it loses its
- * replies, and refuses that attempt until it expires.
- *
- * An owner that does not answer may be partitioned, and may need its receipts when it returns. So they
- * stay, unless its worker has said that it stops, or the node has been removed.
  */
 #include <endian.h>
 #include <stddef.h>
@@ -81,7 +79,7 @@ worker_hash(const char run[RECEIPT_RUN_LEN], uint32_t worker)
 	return XXH3_64bits_withSeed(run, RECEIPT_RUN_LEN, worker);
 }
 
-/* Any node may be the primary by the time of its next pass, so all are told. */
+/* Tells all nodes that W stops, because a failover can give its receipts to any of them. */
 void
 receipts_worker_stops(struct worker *w)
 {
@@ -140,8 +138,9 @@ all_are_upgraded(struct worker *w)
 	return true;
 }
 
-/* Sets NODE and returns true if OWNER can be asked. Otherwise sets FATE. A node of an earlier release
- * empties its own receipts. If it has one with its id, it has been rolled back since. */
+/* Sets NODE and returns true if OWNER can be asked. Otherwise sets FATE. A name without a node is
+ * from a release before 0.6.0, which empties its own receipts. If a name has a node that now runs
+ * such a release, the node has been rolled back, so the owning process has ended. */
 static bool
 find_owner(struct worker *w, const struct receipt_owner *owner, unsigned *node, enum fate *fate)
 {
@@ -167,7 +166,7 @@ find_owner(struct worker *w, const struct receipt_owner *owner, unsigned *node, 
 
 /* ---------------------------------------------------------------- one receipt */
 
-/* A primary whose lease is over may have a successor. */
+/* A primary whose lease has ended must not write, because another node may have taken over. */
 static bool
 may_write(struct worker *w, const struct store_key *key)
 {
@@ -176,7 +175,7 @@ may_write(struct worker *w, const struct store_key *key)
 	    gate_refusal(w, GATE_WRITE, key) == OUTCOME_OK;
 }
 
-/* Whether a member would take the receipt under KEY for a client's key, after a rollback. */
+/* Whether a node that was rolled back would mistake the receipt under KEY for a client's key. */
 static bool
 is_foreign(struct worker *w, const struct store_key *key)
 {
@@ -184,7 +183,7 @@ is_foreign(struct worker *w, const struct store_key *key)
 	    links_have_older(w, FRAME_VERSION_0_6, true);
 }
 
-/* The caller is admitted to KEY. Returns whether it has no item any more. */
+/* Deletes the receipt, or marks it as spent. The caller is admitted to KEY. True if it is gone. */
 static bool
 free_receipt(struct worker *w, const struct store_key *key, uint64_t serial, enum fate fate)
 {
@@ -386,8 +385,9 @@ receipt_note_stored(struct worker *w, const struct store_key *key, size_t bytes)
 	schedule(&rw->sweep, has_written_its_share(&rw->sweep) ? 0 : PASS_MS);
 }
 
-/* Worker 0 also sees to the receipts of a journal or of an earlier primary. A standalone server has
- * only the hidden items that a client has made up. */
+/* Worker 0 also sweeps the receipts that came from a journal or an earlier primary. A standalone
+ * server has no receipts, so it only empties the list of hidden items, which a client has made
+ * up. */
 void
 receipts_woken(struct worker *w)
 {

@@ -1,8 +1,12 @@
-/* server/resp/plan/split_write.h: a split write (server/exec/moment/split.h) where it is run.
+/* server/resp/plan/split_write.h: announces a split write to all nodes.
  *
- * Its first part waits until every reachable node with keys has its ticket. Replicas get the ticket
- * too, because one may become the primary before the last part. If a backup holds split writes back at
- * one node, the ticket is withdrawn from all, so that two primaries never wait for each other.
+ * A *split write* (server/exec/moment/split.h) is one request that writes in several parts, of
+ * which a backup must have all or none. For example, MULTI, SET x 1, FLUSHDB, SET y 2, EXEC on
+ * node A is two transactions with a flush between them. Before the first part, A sends a random
+ * *ticket* to the other nodes, and waits until every reachable node with keys has it. That includes
+ * replicas, because a replica may become the primary before the last part. A backup on node B waits
+ * while B has a ticket. If the backup has come first, B refuses the ticket. A then withdraws the
+ * ticket from all nodes and tries again later, so that two primaries never wait for each other.
  *
  * The connection's worker calls all functions.
  */
