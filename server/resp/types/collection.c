@@ -7,6 +7,7 @@
 #include "server/exec/count.h"
 #include "server/resp/types/attempt.h"
 #include "server/resp/types/members.h"
+#include "server/resp/types/pops.h"
 #include "server/resp/types/prefetch.h"
 #include "server/stats/checkup.h"
 #include "server/txn/txn.h"
@@ -206,6 +207,7 @@ try_once(struct attempt *a, const void *state)
 	const unsigned how =
 	    (a->writes ? STRUCTURE_WRITE : 0) | (resp_is_no_touch(k->conn) ? 0 : STRUCTURE_COUNT);
 	enum structure_result result = structure_open(&k->s, how);
+	uint32_t entries;
 
 	k->has_paused = k->has_head = false;
 	if ((unlikely(result != STRUCTURE_OK) || deadlines_exist(&k->s)) &&
@@ -221,7 +223,10 @@ try_once(struct attempt *a, const void *state)
 	k->then = a->then;
 	if (k->s.count >= PREFETCH_ENTRIES_MIN)
 		prefetch_members(k->call, &k->s);
+	entries = k->s.count;
 	a->body(k, a->state);
+	if (k->s.count < entries && (k->call->row->effect & RESP_POPS))
+		pop_keep_reply(k->conn);
 	if (unlikely(a->notes.failed))
 		return cancel(k, STRUCTURE_NO_MEMORY);
 	if (unlikely(k->has_paused) && !a->is_sliced)

@@ -16,7 +16,8 @@ enum pop_kind pop_kind_of(const struct resp_call *call);
 /* How many bytes a pop on C may take now. */
 size_t pop_room(const struct conn *c);
 
-/* The reply that is being written to C is that of a pop. */
+/* The reply that is being written to C is that of a pop. A body need not call this if its row has
+ * RESP_POPS, and its structure has fewer entries afterwards. */
 static inline void
 pop_keep_reply(struct conn *c)
 {

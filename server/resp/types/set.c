@@ -100,7 +100,6 @@ resp_exec_srem(const struct resp_call *call)
 static void
 pop(struct collection *k, uint32_t rank)
 {
-	pop_keep_reply(k->conn);
 	resp_bulk(k->conn, members_at(&k->s, rank));
 	structure_remove(&k->s, rank, 1);
 }

@@ -59,7 +59,6 @@ pop_one_body(struct collection *k, void *state UNUSED)
 		return;
 	}
 	rank = k->call->cmd->op == OP_RESP_RPOP ? k->s.count - 1 : 0;
-	pop_keep_reply(k->conn);
 	resp_bulk(k->conn, structure_key(&k->s, rank));
 	structure_remove(&k->s, rank, 1);
 }
