@@ -12,6 +12,7 @@ SCRIPT_TESTS += \
 	t/house/layers.py \
 	t/house/links.py \
 	t/house/lint.py \
+	t/house/rows.py \
 	t/house/rules.py \
 	t/house/sizes.py \
 	t/house/test_rules.py \
