@@ -20,15 +20,15 @@ word_at(struct words *w, uint32_t i)
 	return resp_read(&w->reader);
 }
 
-/* The number in word I, or 0 unless so many words follow it. */
+/* The number in word I, or 0 unless STEP words follow it for each. */
 static ALWAYS_INLINE uint32_t
-number_at(struct words *w, uint32_t i)
+number_at(struct words *w, uint32_t i, uint32_t step)
 {
 	int64_t n;
 
 	if (i >= w->argc || !resp_parse_integer(word_at(w, i), &n) || n < 0 || n >= w->argc - i)
 		return 0;
-	return (uint32_t)n;
+	return n * step < w->argc - i ? (uint32_t)n : 0;
 }
 
 /* Options are skipped with their values, because a group or a consumer may be named "streams". */
@@ -80,9 +80,9 @@ find(const struct resp_row *row, struct words *w)
 	if (row->last == RESP_STORE_OPTION)
 		return store_option_keys(row, w);
 	if (row->last == RESP_NUMKEYS)
-		return (struct resp_keys){row->first, number_at(w, row->first - 1u), 0};
+		return (struct resp_keys){row->first, number_at(w, row->first - 1u, row->step), 0};
 	ASSERT(row->last == RESP_DEST_NUMKEYS);
-	sources = number_at(w, row->first + 1u);
+	sources = number_at(w, row->first + 1u, row->step);
 	return (struct resp_keys){row->first, sources > 0 ? 1 + sources : 0, 1};
 }
 
@@ -97,6 +97,8 @@ resp_movable_keys_in(const struct resp_row *row, const struct slice *argv, uint3
 {
 	if (row->last == RESP_NUMKEYS) /* several times for each script */
 		return (struct resp_keys){row->first,
-		    number_at(&(struct words){.argv = argv, .argc = argc}, row->first - 1u), 0};
+		    number_at(
+			&(struct words){.argv = argv, .argc = argc}, row->first - 1u, row->step),
+		    0};
 	return find(row, &(struct words){.argv = argv, .argc = argc});
 }

@@ -37,7 +37,7 @@ REQUESTS = {
     **dict.fromkeys(["zlexcount", "zrangebylex", "zrevrangebylex"], "<key> - +"),
     **dict.fromkeys(["georadius", "georadius_ro"], "<key> 1 1 1 m"), "geosearchstore": "<key> <key> FROMMEMBER a BYRADIUS 1 m",
     **dict.fromkeys(["httl", "hpttl", "hexpiretime", "hpexpiretime"], "<key> FIELDS 1 a"),
-    "lmove": "<key> <key> LEFT LEFT",
+    "msetex": "1 <key> 1", "lmove": "<key> <key> LEFT LEFT",
     "blmove": "<key> <key> LEFT LEFT 0.001", "brpoplpush": "<key> <key> 0.001", "blmpop": "0.001 1 <key> LEFT", "bzmpop": "0.001 1 <key> MIN",
     **dict.fromkeys(["sdiffstore", "sinterstore", "sunionstore"], "<key> <key>"),
     "xread": "STREAMS <key> 0", "xreadgroup": "GROUP g c STREAMS <key> 0", "bitop": "NOT <key> <key>",

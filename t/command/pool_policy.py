@@ -41,10 +41,11 @@ TEXT = ["set K 0 T 1|1", "add K 0 T 1|1", "set K 0 T 70000|" + "x" * 70000, "ms 
         *("set K 0 999 1|1|" + change for change in ["touch K T", "gat T K", "mg K TT", "ma K TT", "md K I TT", "md K x TT", "replace K 0 T 1|2"])]
 REDIS = ["SET K 1", "SET K 1 NX", "SET K 1 KEEPTTL", "GETSET K 1", "SETNX K 1", "MSET K 1 other 1", "MSETNX K 1 K2 1", "INCR K",
          "INCRBYFLOAT K 1", "APPEND K 1", "SETRANGE K 3 1", "SETBIT K 3 1", "BITOP NOT K string", "HSET K a 1", "SADD K a", "RPUSH K a",
-         "PFADD K a", "PFMERGE K", "GEOADD K 1 1 a",
+         "MSETEX 2 K 1 K2 1", "MSETEX 1 K 1 KEEPTTL", "PFADD K a", "PFMERGE K", "GEOADD K 1 1 a",
          "ZADD K 1 a", "XADD K * a 1", "SUNIONSTORE K set", "COPY string K", "COPY set K", "RPUSH list a|LMOVE list K LEFT LEFT",
          "SET old 1|RENAME old K", "MULTI|SET other 1|HSET K a 1|EXEC", "EVAL redis.call('set',KEYS[1],1) 1 K"]
-REDIS_TIMED = ["SET K 1 EX T", "SET K 1 NX PX T000", "SETEX K T 1", "SET K 1|EXPIRE K T", "SET K 1|GETEX K EX T", "SADD K a|PEXPIRE K T000"]
+REDIS_TIMED = ["SET K 1 EX T", "SET K 1 NX PX T000", "SETEX K T 1", "SET K 1|EXPIRE K T", "SET K 1|GETEX K EX T", "SADD K a|PEXPIRE K T000",
+               "MSETEX 2 K 1 K2 1 EX T"]
 
 
 def binary(server, opcode, key, extras, value=b""):

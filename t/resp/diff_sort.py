@@ -57,5 +57,7 @@ class Sorting:
             [*self.optional(("SET", key, value)), ("SET", key, self.value(), "IFEQ", self.one([value, value, b""]),
                                                    *self.some([("GET",), ("KEEPTTL",), ("NX",), ("XX",), ("IFEQ", value)])), ("GET", key)],
             [*self.optional(("SET", key, value)), ("DELIFEQ", key, self.one([value, value, b""])), ("EXISTS", key)],
+            [("MSETEX", self.one([2, 2, 2, 1, 0, 9]), key, value, self.key(), self.value(),
+              *self.some([("NX",), ("XX",), ("KEEPTTL",), ("PXAT", self.deadline()), ("EX", 0), ("GET",)])), ("PEXPIRETIME", key)],
             [("BITCOUNT", key, self.offset())],
         ])

@@ -27,7 +27,7 @@ config get /1000:members, config set *pairs, latency histogram /1000:gets, laten
 
 bitcount TEXT, bitfield TEXT *bitsets, bitfield_ro TEXT *bitgets, bitop xor NEW /1000:texts, bitpos TEXT 0, getbit TEXT 8000000, setbit TEXT 8000000 1,
 get TEXT, set OTHERKEY VALUE get, append NEW VALUE, decr KEY, decrby KEY 1, getdel TEXT, getex TEXT px 900000, getrange TEXT 1 -1, getset TEXT VALUE,
-delifeq OTHERKEY VALUE,
+delifeq OTHERKEY VALUE, msetex 250000 /250000:newpairs ex 900,
 incr KEY, incrby KEY 1, incrbyfloat NEW VALUE, mget *members, mset *pairs, psetex OTHERKEY 900000 VALUE, setex OTHERKEY 900 VALUE, setnx NEW VALUE,
 setrange TEXT 1 VALUE, strlen TEXT, substr TEXT 1 -1, lcs LEFTS RIGHTS idx, msetnx /250000:newpairs,
 

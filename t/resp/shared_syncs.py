@@ -35,6 +35,7 @@ def table(text):
 WRITES = table("""
     SET @a 1 | SETEX @a 999 1 | PSETEX @a 999999 1 | SETNX @a 1 | GETSET @a 1 | GETEX @a EX 999 | GETDEL @b | DELIFEQ @a 2 | APPEND @text x
     SETRANGE @text 1 y | INCR @a | DECR @a | INCRBY @a 2 | DECRBY @a 2 | INCRBYFLOAT @a 1 | MSET @a 1 @b 2 | MSETNX @c 1 @d 2
+    MSETEX 2 @a 1 @b 2 EX 999
     SETBIT @bits 1 1 | BITFIELD @bits INCRBY u8 0 1 | BITOP OR @d @a @b | PFADD @g 1 | PFMERGE @h @g
     DEL @c @d | UNLINK @c @d | RENAME @a @c | RENAMENX @c @a | COPY @b @a REPLACE | RESTORE @c 0 bad | SORT @s STORE @sorted
     EXPIRE @a 999 | PEXPIRE @a 999999 | EXPIREAT @a 9999999999 | PEXPIREAT @a 9999999999000 | PERSIST @a

@@ -55,6 +55,10 @@ RESP(SUBSTR, "substr", STRING, 4, 1, 1, 1, CMD_READ, READ, GET_HIT, getrange, 0,
 RESP(LCS, "lcs", STRING, -3, 1, 2, 1, CMD_READ, READ, OTHER, lcs, 0, RO | ACCESS, TRAIT_GATHERED,
     "key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]",
     "Returns the longest common subsequence of two values.")
+RESP(MSETEX, "msetex", STRING, -4, 2, RESP_NUMKEYS, 2, CMD_WRITE, WRITE, SET, msetex,
+    RESP_ADDS, OW | UPDATE, TRAIT_GATHERED | TRAIT_SKIPS_VALUE,
+    "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]",
+    "Sets several keys and their expiry.")
 RESP(MSETNX, "msetnx", STRING, -3, 1, -1, 2, CMD_WRITE, WRITE, SET, msetnx,
     RESP_ADDS, OW | INSERT, TRAIT_GATHERED | TRAIT_SKIPS_VALUE,
     "key value [key value ...]", "Sets several keys if none of them exists.")

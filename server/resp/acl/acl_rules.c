@@ -56,7 +56,7 @@ static const struct {
 #define OTHER_COMMANDS                                                                              \
 	"client|capa client|import-source cluster "                                                 \
 	"clusterscan commandlog config|rewrite debug failover hgetdel hgetex hsetex latency|graph " \
-	"migrate module|load module|loadex module|unload msetex pfdebug pfselftest psync "          \
+	"migrate module|load module|loadex module|unload pfdebug pfselftest psync "                 \
 	"replconf replicaof restore-asking script|debug sentinel shutdown slaveof sync"
 
 /* A permission applies in the other protocols if the user may run all of these commands. */

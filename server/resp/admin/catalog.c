@@ -203,7 +203,7 @@ reply_key_spec(struct conn *c, unsigned op, uint32_t key, int first, int last)
 		begin_search(c, "find_keys", "keynum", 3);
 		resp_integer_field(c, "keynumidx", 0);
 		resp_integer_field(c, "firstkey", 1);
-		resp_integer_field(c, "keystep", 1);
+		resp_integer_field(c, "keystep", resp_row(op)->step);
 		return;
 	}
 	begin_search(c, "find_keys", "range", 3);

@@ -86,20 +86,20 @@ reply_invalid_time(const struct resp_call *call)
 
 /* ---------------------------------------------------------------- options of SET and GETEX */
 
+const char *const expiry_form_names[] = {
+    [EXPIRY_EX] = "ex",
+    [EXPIRY_PX] = "px",
+    [EXPIRY_EXAT] = "exat",
+    [EXPIRY_PXAT] = "pxat",
+    [EXPIRY_KEEPTTL] = "keepttl",
+    [EXPIRY_PERSIST] = "persist",
+};
+
 static enum expiry_form
 form_of(struct slice word)
 {
-	static const char *const names[] = {
-	    [EXPIRY_EX] = "ex",
-	    [EXPIRY_PX] = "px",
-	    [EXPIRY_EXAT] = "exat",
-	    [EXPIRY_PXAT] = "pxat",
-	    [EXPIRY_KEEPTTL] = "keepttl",
-	    [EXPIRY_PERSIST] = "persist",
-	};
-
 	for (unsigned form = EXPIRY_EX; form <= EXPIRY_PERSIST; form++)
-		if (resp_word_is(word, names[form]))
+		if (resp_word_is(word, expiry_form_names[form]))
 			return (enum expiry_form)form;
 	return EXPIRY_NONE;
 }

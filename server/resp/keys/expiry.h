@@ -25,6 +25,8 @@ enum expiry_form {
 	EXPIRY_PERSIST,
 };
 
+extern const char *const expiry_form_names[];
+
 struct expiry_option {
 	enum expiry_form form;
 	struct slice time; /* for EX, PX, EXAT and PXAT */

@@ -1,4 +1,4 @@
-/* server/resp/keys/gathered.c: see gathered.h. LCS is in lcs.c. */
+/* server/resp/keys/gathered.c: see gathered.h. LCS, MSETNX and MSETEX are in strings/. */
 #include "server/resp/keys/gathered.h"
 
 #include <stdlib.h>
@@ -198,6 +198,8 @@ resp_item_apply(struct conn *c, const struct resp_item *item)
 	struct target room;
 	const struct target *t = target_of_item(c, item, &room);
 
+	if (item->change == ITEM_PUT && item->expiry.form != EXPIRY_NONE)
+		return resp_item_set(t, item);
 	if (item->change == ITEM_PUT && item->piece.type != STORE_STRING)
 		return apply_structure(t, item);
 	if (item->change == ITEM_PUT)
@@ -323,24 +325,4 @@ resp_exec_move(const struct resp_call *call)
 		resp_error(call->conn, "%s", error != NULL ? error : SAME_OBJECT);
 	else
 		resp_integer(call->conn, plan_move(call->items, false, NOTIFY_MOVE));
-}
-
-void
-resp_exec_msetnx(const struct resp_call *call)
-{
-	const size_t n = resp_key_count(call);
-	bool is_free = true;
-
-	if (!has_whole_pairs(call)) {
-		resp_arity_error(call);
-		return;
-	}
-	for (size_t i = 0; i < n; i++)
-		is_free &= !call->items[i].found;
-	for (size_t i = 0; i < n && is_free; i++) {
-		call->items[i].value = call->argv[2 * i + 2];
-		call->items[i].change = ITEM_PUT;
-		call->items[i].event = NOTIFY_PLAIN;
-	}
-	resp_integer(call->conn, is_free);
 }

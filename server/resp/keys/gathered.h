@@ -16,10 +16,10 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "server/resp/keys/expiry.h"
 #include "slab/store.h"
 
 struct conn;
-struct resp_call;
 struct target;
 
 enum item_change { ITEM_KEEP, ITEM_PUT, ITEM_DELETE };
@@ -61,6 +61,10 @@ struct resp_item {
 	struct slice source; /* with a SEQNO: the key that had the value */
 	unsigned source_db;
 	const struct target *source_target; /* or NULL */
+
+	/* With a form, the put is a SET with this option. The primary then applies its own clock. */
+	struct expiry_option expiry;
+	uint64_t deadline; /* the result of expiry_option_deadline */
 };
 
 /* Reads ITEM at its primary. With WITH_VALUE, item->value points to *COPY, which the caller frees.
@@ -71,6 +75,9 @@ bool resp_item_read(struct conn *c, struct resp_item *item, bool with_value, cha
  * string is refused, the previous value is removed. A flush that overlaps the command removes the new
  * value too. */
 enum store_result resp_item_apply(struct conn *c, const struct resp_item *item);
+
+/* strings/set.c: that function for a put with an expiry option. */
+enum store_result resp_item_set(const struct target *t, const struct resp_item *item);
 
 /* Whether RESULT of resp_item_apply is a refusal. The second function then replies with its error. */
 bool resp_item_is_refused(enum store_result result);

@@ -1,6 +1,7 @@
 /* server/resp/plan/gather.c: runs the commands of gathered.h: at once if all keys are on this node, and
  * otherwise in the rounds of a plan (plan.h). */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "server/core/outq_edit.h"
 #include "server/core/worker.h"
@@ -60,7 +61,7 @@ static struct resp_item *
 gather_items(const struct resp_call *call)
 {
 	const uint32_t n = stored_key_count(call);
-	struct resp_item *items = calloc(n, sizeof(*items));
+	struct resp_item *items = calloc(MAX(n, 1), sizeof(*items));
 
 	if (items != NULL)
 		name_items(call, items, n);

@@ -27,6 +27,7 @@
 
 #include "base/key_name.h"
 #include "cluster/key_encode.h"
+#include "proto/resp/encode.h"
 #include "server/command/write_scope.h"
 #include "server/core/logins.h"
 #include "server/push/notify.h"
@@ -237,8 +238,21 @@ write_key(char *p, struct slice key)
 	return key.len > 0 ? mempcpy(p, key.ptr, key.len) : p;
 }
 
-void
-step_add_change(struct txn *t, unsigned part, const struct resp_item *item)
+static void
+add_set(struct txn *t, unsigned part, const struct resp_item *item)
+{
+	const struct slice words[] = {SLICE_LITERAL("SET"), item->name, item->value,
+	    slice_of_string(expiry_form_names[item->expiry.form]), item->expiry.time};
+	const unsigned n = item->expiry.form == EXPIRY_KEEPTTL ? 4 : 5;
+	char *p = add_step(t, part, STEP_COMMAND, resp_dialect_of_db(item->db) | RESP_DIALECT_QUIET,
+	    words_size(words, n), false);
+
+	if (p != NULL)
+		write_words(p, words, n);
+}
+
+static void
+add_change(struct txn *t, unsigned part, const struct resp_item *item)
 {
 	const struct slice value = item->change == ITEM_PUT ? item->value : SLICE_LITERAL("");
 	const size_t keys = 2 * sizeof(uint32_t) + item->name.len + item->source.len;
@@ -252,6 +266,15 @@ step_add_change(struct txn *t, unsigned part, const struct resp_item *item)
 	p[2] = (char)item->source_db;
 	p = write_key(write_key(p + CHANGE_HEAD, item->name), item->source);
 	memcpy(write_item_head(p, item), value.ptr, value.len);
+}
+
+void
+step_add_change(struct txn *t, unsigned part, const struct resp_item *item)
+{
+	if (item->change == ITEM_PUT && item->expiry.form != EXPIRY_NONE)
+		add_set(t, part, item);
+	else
+		add_change(t, part, item);
 }
 
 /* ---------------------------------------------------------------- at the primary */

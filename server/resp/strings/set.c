@@ -5,6 +5,7 @@
 #include "server/push/notify.h"
 #include "server/resp/item.h"
 #include "server/resp/keys/expiry.h"
+#include "server/resp/keys/gathered.h"
 #include "server/resp/reply.h"
 #include "slab/sharing.h"
 
@@ -115,6 +116,30 @@ exchange(const struct target *t, struct set *set, struct snapshot *old)
 	return result;
 }
 
+/* SET has the deadline of its option. OLD is as for exchange. */
+static ALWAYS_INLINE enum store_result
+store_value(const struct target *t, struct set *set, struct snapshot *old)
+{
+	set->deadline = deadline_in_pool(t, set->expiry.form, set->deadline);
+	set->head.size = set->value.len;
+	store_head_expire(&set->head, set->deadline);
+	old->view.pin = NULL;
+	old->view.type = STORE_STRING;
+	if (set->get || set->expected != NULL || set->expiry.form == EXPIRY_KEEPTTL ||
+	    set->deadline == DEADLINE_PAST)
+		return exchange(t, set, old);
+	return item_set(t, &set->head, set->value.ptr, set->mode);
+}
+
+enum store_result
+resp_item_set(const struct target *t, const struct resp_item *item)
+{
+	struct set set = {.value = item->value, .expiry = item->expiry, .deadline = item->deadline};
+	struct snapshot old;
+
+	return store_value(t, &set, &old);
+}
+
 static void
 run_set(const struct resp_call *call, struct set *set)
 {
@@ -125,16 +150,7 @@ run_set(const struct resp_call *call, struct set *set)
 	if (!expiry_option_deadline(call, &set->expiry, &set->deadline))
 		return;
 	target_of(&t, call, 0);
-	set->deadline = deadline_in_pool(&t, set->expiry.form, set->deadline);
-	set->head.size = set->value.len;
-	store_head_expire(&set->head, set->deadline);
-	old.view.pin = NULL;
-	old.view.type = STORE_STRING;
-	if (set->get || set->expected != NULL || set->expiry.form == EXPIRY_KEEPTTL ||
-	    set->deadline == DEADLINE_PAST)
-		result = exchange(&t, set, &old);
-	else
-		result = item_set(&t, &set->head, set->value.ptr, set->mode);
+	result = store_value(&t, set, &old);
 	if (set->get && !item_is_refused(result)) {
 		snapshot_reply(&old, &t);
 		return;
@@ -239,4 +255,57 @@ resp_exec_mset(const struct resp_call *call)
 	}
 	if (!item_reply_refusal(call->conn, first))
 		resp_ok(call->conn);
+}
+
+/* Decides for a gathered command: sets all keys if the mode of SET allows it for each. */
+static void
+set_all_or_none(const struct resp_call *call, const struct set *set)
+{
+	for (uint32_t i = 0; i < resp_key_count(call); i++) {
+		if (set->mode == (call->items[i].found ? STORE_ADD : STORE_REPLACE)) {
+			resp_integer(call->conn, 0);
+			return;
+		}
+	}
+	for (uint32_t i = 0; i < resp_key_count(call); i++) {
+		struct resp_item *item = &call->items[i];
+
+		item->change = ITEM_PUT;
+		item->value = call->argv[resp_key_index(call, i) + 1];
+		/* Nothing of the previous value stays. */
+		item->piece = (struct item_piece){0};
+		item->flags = 0;
+		item->ttl_ms = 0;
+		item->expiry = set->expiry;
+		item->deadline = set->deadline;
+	}
+	resp_integer(call->conn, 1);
+}
+
+void
+resp_exec_msetnx(const struct resp_call *call)
+{
+	if (has_whole_pairs(call))
+		set_all_or_none(call, &(struct set){.mode = STORE_ADD});
+	else
+		resp_arity_error(call);
+}
+
+void
+resp_exec_msetex(const struct resp_call *call)
+{
+	bool is_valid = resp_key_count(call) > 0;
+	struct set set = {0};
+	int64_t count;
+
+	if (!resp_parse_integer(call->argv[1], &count) || count < 1 || count > INT32_MAX) {
+		resp_error(call->conn, "ERR invalid numkeys value or out of range");
+		return;
+	}
+	for (uint32_t i = 2 + 2 * resp_key_count(call); is_valid && i < call->argc; i++)
+		is_valid = take_option(call, &i, &set);
+	if (!is_valid || set.get || set.expected != NULL)
+		resp_syntax_error(call->conn);
+	else if (expiry_option_deadline(call, &set.expiry, &set.deadline))
+		set_all_or_none(call, &set);
 }
