@@ -82,6 +82,7 @@ struct user {
 	struct slice hash; /* see password.h; empty: no password fits */
 	unsigned groups;   /* bits of enum user_group */
 	unsigned line;     /* of the file */
+	uint32_t since; /* the server numbers its lists: each one from this on has had the user */
 	unsigned prefix_count;
 	uint32_t getters; /* with RULES: a bit for each selector that permits GET or MGET */
 	const struct slice *prefixes; /* NULL: all keys */

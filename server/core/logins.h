@@ -45,6 +45,7 @@ struct user_list {
 	struct users users;
 	uint32_t references; /* under the lock of the logins */
 	uint32_t workers;    /* likewise: how many have taken it as worker.users */
+	uint32_t number;     /* of the lists that were in effect before it */
 	uint64_t version;    /* of the cluster's users; 0 for a file */
 	uint64_t digest;     /* of users_write_text; 0 if there are no users, or not yet known */
 	bool is_outdated;    /* this is the empty list of logins without a lease */

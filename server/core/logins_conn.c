@@ -149,6 +149,17 @@ follow_locally(struct conn *c, const struct user *old, const struct user *user)
 		protocol_of(c)->user_changed(c);
 }
 
+/* OLD as it is in USERS. NULL if it is gone, or has been removed in a list that this worker has missed. */
+static const struct user *
+successor(const struct users *users, const struct user *old)
+{
+	const struct user *user = users_find(users, old->name);
+
+	return user != NULL && user->since != old->since && !slice_is(old->name, USER_ANYBODY)
+	    ? NULL
+	    : user;
+}
+
 /* C follows the list USERS. A client that is not in it any more is dismissed, and so is one that watches others and may not. */
 static void
 follow(struct conn *c, const struct users *users)
@@ -158,19 +169,18 @@ follow(struct conn *c, const struct users *users)
 	if (conn_front(c)->owns_user)
 		return;
 	if (c->worker->server->local_users != NULL) {
-		follow_locally(
-		    c, old, old != NULL ? users_find(users, old->name) : users_anybody(users));
+		follow_locally(c, old, old != NULL ? successor(users, old) : users_anybody(users));
 		return;
 	}
 	if (is_editing(c)) {
-		set_user(c, old != NULL ? users_find(users, old->name) : NULL);
+		set_user(c, old != NULL ? successor(users, old) : NULL);
 		return;
 	}
 	if (old == NULL) {
 		set_user(c, users_anybody(users));
 		return;
 	}
-	user = users_find(users, old->name);
+	user = successor(users, old);
 	if (user == NULL && conn_front(c)->removes_itself) {
 		set_user(c, NULL);
 		return;

@@ -153,7 +153,7 @@ digest_of(const struct users *users)
 /* Puts LIST into effect, unless it comes from a file that the cluster's users have replaced. PATH is
  * for the log. */
 static void
-put_into_effect(struct logins *l, const struct user_list *list, const char *path)
+put_into_effect(struct logins *l, struct user_list *list, const char *path)
 {
 	const struct user_list *old;
 
@@ -165,6 +165,12 @@ put_into_effect(struct logins *l, const struct user_list *list, const char *path
 	}
 	if (old == NULL && l->server != NULL)
 		store_relaxed(&l->server->limits.sasl, true);
+	list->number = old != NULL ? old->number + 1 : 0;
+	for (unsigned i = 0; old != NULL && i < list->users.count; i++) {
+		const struct user *before = users_find(&old->users, list->users.list[i].name);
+
+		list->users.list[i].since = before != NULL ? before->since : list->number;
+	}
 	store_release(&l->list, refer_to(l, list));
 	for (uint32_t i = 0; l->server != NULL && i < l->server->worker_count; i++)
 		worker_wake(l->server->workers[i]);

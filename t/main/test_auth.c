@@ -184,6 +184,38 @@ test_too_large_before_authentication_removes_nothing(void **state)
 	free(value);
 }
 
+static void
+install(struct logins *l, const char *text, uint64_t version)
+{
+	char error[USERS_ERROR_MAX];
+
+	assert_true(logins_install(l, slice_of_string(text), version, error));
+}
+
+static void
+test_a_user_that_is_removed_and_added_between_two_turns_loses_its_clients(void **state)
+{
+	struct fixture *f = *state;
+	struct worker *w = f->c->worker;
+	struct logins *l = logins_of(f, LOGINS_USERS, "bob all\n");
+
+	conn_free(&f->c);
+	logins_free(&f->m.server.logins);
+	f->m.server.logins = l;
+	logins_turn(w);
+	f->c = machine_conn(&f->m);
+	assert_true(conn_set_user(f->c, SLICE_LITERAL("bob")));
+	install(l, "ann all\nbob all\n", 1);
+	install(l, "bob all\n", 2);
+	logins_turn(w);
+	ask(f, "mn\r\n", "MN\r\n");
+
+	install(l, "ann all\n", 3);
+	install(l, "bob all\n", 4);
+	logins_turn(w);
+	assert_true(conn_is_dismissed(f->c));
+}
+
 /* Another worker can renew the lease before this one has had a turn without it. */
 static void
 test_a_lease_that_ends_between_two_turns_dismisses_clients(void **state)
@@ -224,6 +256,7 @@ main(void)
 	    WITH_MACHINE(test_binary_command_before_authentication_ends_it),
 	    WITH_MACHINE(test_long_value_before_authentication_ends_it),
 	    WITH_MACHINE(test_too_large_before_authentication_removes_nothing),
+	    WITH_MACHINE(test_a_user_that_is_removed_and_added_between_two_turns_loses_its_clients),
 	    WITH_MACHINE(test_a_lease_that_ends_between_two_turns_dismisses_clients),
 	};
 
