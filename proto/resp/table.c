@@ -15,14 +15,17 @@ static_assert((int)RESP_KEY_IS_READ == ACCESS && RESP_KEY_IS_WRITTEN == (UPDATE 
     "as in table.h");
 
 #define RESP(symbol, name, group, arity, first, last, step, flags, needs, latency, executor,       \
-    effect, key_flags, ...)                                                                        \
+    effect, key_flags, traits, ...)                                                                \
 	static_assert(!((flags)&CMD_WRITE) == !(effect),                                           \
 	    name ": a write must state its effect, and only a write");                             \
 	static_assert(!(RESP_COMMAND_FLAGS(first, flags) & CMD_KEY) == !(key_flags),               \
 	    name ": a command has key_flags if it has keys");                                      \
 	static_assert(!((key_flags)&ACCESS) || !((key_flags)&DELETE) ||                            \
 		((effect) & (RESP_POPS | RESP_MOVES)),                                             \
-	    name ": a command that reads what it deletes is a pop or a move");
+	    name ": a command that reads what it deletes is a pop or a move");                     \
+	static_assert(!((traits)&TRAIT_GATHERED) || !((key_flags) & (ACCESS | THEN(ACCESS))) ||    \
+		(last) == 1 || (last) == 2,                                                        \
+	    name ": a gathered command reads the values of at most two keys");
 #include "proto/resp/tbl/commands.h"
 
 const struct resp_row resp_rows[RESP_OP_END - OP_RESP_INVALID] = {

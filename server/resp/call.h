@@ -34,7 +34,7 @@ struct resp_call {
 	/* The hashes and hints of all keys, or NULL. Their names may be gone: see target_of. */
 	const struct store_key *prepared;
 
-	struct resp_item *items; /* only with TRAIT_GATHERED: one for each stored key */
+	struct resp_item *items; /* only with TRAIT_GATHERED: see keys/gathered.h */
 
 	/* For call.c: the arguments lie in CMD, in WORDS, or in MEMORY from the worker's pool. */
 	struct slice words[RESP_CALL_WORDS];
@@ -156,7 +156,7 @@ void resp_execute(const struct resp_call *call);
 /* Only executes CALL. */
 void resp_execute_quietly(const struct resp_call *call);
 
-/* Whether CALL has several keys, is gathered, is WATCH, or follows a WATCH in a cluster and reads. */
+/* Whether CALL has several keys, is WATCH, or is a read that follows a WATCH in a cluster. */
 bool resp_needs_locks(const struct resp_call *call);
 
 #endif

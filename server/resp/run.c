@@ -329,13 +329,9 @@ resp_needs_locks(const struct resp_call *call)
 {
 	if (resp_is_program(call))
 		return true;
-	if (call->key == NULL)
-		return false;
-	/* It reads and then writes. Only a node of an older release forwards it without a lock. */
-	if (unlikely(call->row->traits & TRAIT_GATHERED) && !call->conn->inner)
-		return true;
-	return call->cmd->op == OP_RESP_WATCH || stored_key_count(call) > 1 ||
-	    reads_under_watch(call);
+	return call->key != NULL &&
+	    (call->cmd->op == OP_RESP_WATCH || stored_key_count(call) > 1 ||
+		reads_under_watch(call));
 }
 
 static void

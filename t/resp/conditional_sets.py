@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""MSETNX and MSETEX set all of their keys or none, on one node and across nodes."""
+"""MSETNX and MSETEX check a condition for all of their keys, and then set them: on one node and across nodes."""
 
 import concurrent.futures
 import contextlib
@@ -83,12 +83,13 @@ def msetex_checks_its_arguments_first(cluster, _):
         assert c.call("COMMAND", "INFO", "MSETEX")[0][8][0][5] == [b"type", b"keynum", b"spec", [b"keynumidx", 0, b"firstkey", 1, b"keystep", 2]]
 
 
-def a_refused_value_leaves_no_new_key_and_no_stale_value(cluster, _):
+def a_refused_value_leaves_no_stale_value(cluster, _):
     for c, a, b in placements(cluster):
         for options in ([], ["EX", 900], ["KEEPTTL"]):
+            assert "exceeds" in c.call("MSETEX", 2, a, 1, b, b"v" * 1400000, *options) and c.call("EXISTS", a, b) == 0
             assert c.call("SET", b, "stale") == "OK"
-            assert "exceeds" in c.call("MSETEX", 2, a, 1, b, b"v" * 1400000, *options)
-            assert c.call("EXISTS", a, b) == 0
+            assert "exceeds" in c.call("MSETEX", 2, a, 1, b, b"v" * 1400000, *options) and c.call("MGET", a, b) == [b"1", None]
+            assert "exceeds" in c.call("MSETEX", 1, a, b"v" * 1400000, *options) and c.call("EXISTS", a) == 0
 
 
 def msetex_replaces_the_flags_of_a_memcached_client(cluster, _):
@@ -99,13 +100,33 @@ def msetex_replaces_the_flags_of_a_memcached_client(cluster, _):
             assert memcached.ask(b"mg %s f\r\n" % b.encode()) == b"HD f0\r\n"
 
 
+def a_flush_removes_what_an_overlapping_msetex_has_replaced(cluster, _):
+    """In either order, no key is left."""
+    with Resp(cluster.nodes[0].port) as c, Resp(cluster.nodes[0].port) as other:
+        for keys in (["{tag}%d" % n for n in range(3000)], ["key%d" % n for n in range(3000)]):
+            pairs = [word for key in keys for word in (key, 1)]
+            for turn in range(30):
+                assert c.call("MSETEX", len(keys), *pairs, "EX", 900) == 1
+                c.send("MSETEX", len(keys), *pairs, "XX", "KEEPTTL")
+                time.sleep(turn * 0.0002)
+                assert other.call("FLUSHALL") == "OK" and c.read() in (0, 1) and c.call("EXISTS", *keys) == 0
+
+
+def a_single_key_needs_no_room_for_a_transaction(*_):
+    with testlib.ringcached(["-m", "16", "-M", "-t", "1"]) as server, Resp(server.port) as c:
+        assert c.call("SET", "a", 1) == "OK"
+        assert any("OOM" in str(c.pipeline([("SET", "%d.%d" % (batch, n), "v" * 1000) for n in range(1000)])[-1]) for batch in range(40))
+        assert "OOM" in c.call("MSET", "b", 1, "c", 1) and c.call("MSETNX", "a", 2) == 0 and c.call("MSETEX", 1, "a", 3) == 1
+
+
 def main():
     # A pause of the machine must not fail a node over.
     with testlib.Cluster(3, ["-t", "2", "--failover=off", "--peer-timeout=60000"]) as cluster:
         cluster.wait_linked()
         testlib.tell([msetnx_has_one_winner_for_a_single_key, msetex_has_one_winner_for_a_single_key, msetex_obeys_its_conditions,
                       msetex_sets_keeps_and_removes_the_expiry, msetex_checks_its_arguments_first,
-                      a_refused_value_leaves_no_new_key_and_no_stale_value, msetex_replaces_the_flags_of_a_memcached_client],
+                      a_refused_value_leaves_no_stale_value, msetex_replaces_the_flags_of_a_memcached_client,
+                      a_flush_removes_what_an_overlapping_msetex_has_replaced, a_single_key_needs_no_room_for_a_transaction],
                      testlib.arguments_of(__doc__), lambda story: contextlib.nullcontext(cluster))
 
 

@@ -198,19 +198,19 @@ resp_item_apply(struct conn *c, const struct resp_item *item)
 	struct target room;
 	const struct target *t = target_of_item(c, item, &room);
 
-	if (item->change == ITEM_PUT && item->expiry.form != EXPIRY_NONE)
-		return resp_item_set(t, item);
 	if (item->change == ITEM_PUT && item->piece.type != STORE_STRING)
 		return apply_structure(t, item);
 	if (item->change == ITEM_PUT)
 		store_head_expire(&head, resp_item_deadline(t, item));
 	notify_begin((enum notify_change)item->event);
-	if (item->change == ITEM_PUT)
+	if (item->change == ITEM_PUT && item->expiry.form != EXPIRY_NONE)
+		result = resp_item_set(t, item);
+	else if (item->change == ITEM_PUT)
 		result = item_set(t, &head, item->value.ptr, STORE_SET);
 	else if (item->change == ITEM_DELETE)
 		(void)item_delete(t, NULL);
 	notify_end();
-	if (item->change == ITEM_PUT && result == STORE_OK)
+	if (item->change != ITEM_DELETE && result == STORE_OK)
 		resp_item_follow_flush(t, item);
 	return result;
 }

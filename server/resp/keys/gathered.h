@@ -5,6 +5,10 @@
  * replies, and marks the changes. A value to put may point into another item or into the arguments.
  * The caller applies the changes. So one function serves on one node, across nodes and inside MULTI.
  *
+ * A single key is not locked, so it gets no snapshot: resp_call.items is NULL, and the function is an
+ * ordinary executor. Only a command with two keys can read values. If that command writes, it is a
+ * *transfer*, which gives the second key the value of the first.
+ *
  * A structure is read and put in pieces. The caller repeats all of this for each piece, and the target
  * changes with the last one. If the source is evicted meanwhile, the command finds no source.
  */
@@ -76,7 +80,7 @@ bool resp_item_read(struct conn *c, struct resp_item *item, bool with_value, cha
  * value too. */
 enum store_result resp_item_apply(struct conn *c, const struct resp_item *item);
 
-/* strings/set.c: that function for a put with an expiry option. */
+/* strings/set.c: stores ITEM, which has an expiry option. */
 enum store_result resp_item_set(const struct target *t, const struct resp_item *item);
 
 /* Whether RESULT of resp_item_apply is a refusal. The second function then replies with its error. */

@@ -1,7 +1,6 @@
 /* server/resp/plan/gather.c: runs the commands of gathered.h: at once if all keys are on this node, and
  * otherwise in the rounds of a plan (plan.h). */
 #include <stdlib.h>
-#include <sys/param.h>
 
 #include "server/core/outq_edit.h"
 #include "server/core/worker.h"
@@ -61,7 +60,7 @@ static struct resp_item *
 gather_items(const struct resp_call *call)
 {
 	const uint32_t n = stored_key_count(call);
-	struct resp_item *items = calloc(MAX(n, 1), sizeof(*items));
+	struct resp_item *items = calloc(n, sizeof(*items));
 
 	if (items != NULL)
 		name_items(call, items, n);
@@ -95,12 +94,16 @@ gather_has_more(const struct resp_item *items, uint32_t n)
 }
 
 /* A put was refused: replaces the changes of the N ITEMS by those that are still to be made. A
- * transfer keeps its source. Another command takes back the keys that it has created. */
+ * transfer keeps its source. If none of the keys existed, deleting them restores what was there. */
 static void
-gather_cancel(const struct resp_call *call, struct resp_item *items, uint32_t n)
+gather_cancel(struct resp_item *items, uint32_t n)
 {
+	bool any_existed = false;
+
 	for (uint32_t i = 0; i < n; i++)
-		items[i].change = is_transfer(call) || items[i].found ? ITEM_KEEP : ITEM_DELETE;
+		any_existed |= items[i].found;
+	for (uint32_t i = 0; i < n; i++)
+		items[i].change = any_existed ? ITEM_KEEP : ITEM_DELETE;
 }
 
 /* ---------------------------------------------------------------- on one node */
@@ -112,7 +115,6 @@ read_items(
 	for (uint32_t i = 0; i < n; i++) {
 		const bool with_value = gather_needs_value(call, i);
 
-		ASSERT(!with_value || i < VALUES_MAX);
 		if (!resp_item_read(
 			call->conn, &items[i], with_value, with_value ? &copies[i] : NULL))
 			return false;
@@ -137,13 +139,13 @@ apply(struct conn *c, const struct resp_item *items, uint32_t n, enum item_chang
 
 /* A source is deleted only after its target has been stored. */
 static enum store_result
-apply_all(const struct resp_call *call, struct resp_item *items, uint32_t n)
+apply_all(struct conn *c, struct resp_item *items, uint32_t n)
 {
-	const enum store_result result = apply(call->conn, items, n, ITEM_PUT);
+	const enum store_result result = apply(c, items, n, ITEM_PUT);
 
 	if (result != STORE_OK)
-		gather_cancel(call, items, n);
-	(void)apply(call->conn, items, n, ITEM_DELETE);
+		gather_cancel(items, n);
+	(void)apply(c, items, n, ITEM_DELETE);
 	return result;
 }
 
@@ -189,7 +191,7 @@ run_piece(const struct resp_call *call, struct resp_item *items, uint32_t n)
 		if (moves_value(items))
 			result = transfer_move(&items[1]);
 		else
-			result = !has_more || c->inner ? apply_all(call, items, n) : STORE_OK;
+			result = !has_more || c->inner ? apply_all(c, items, n) : STORE_OK;
 	}
 	for (unsigned i = 0; i < VALUES_MAX; i++)
 		free(copies[i]);
@@ -260,6 +262,10 @@ gather_execute(const struct resp_call *call)
 	struct long_copy *copy;
 	uint32_t rank;
 
+	if (stored_key_count(call) < 2) {
+		decide(call, NULL);
+		return;
+	}
 	if (!is_transfer(call)) {
 		run_other(call);
 		return;
@@ -362,11 +368,14 @@ gathering_advance(struct resp_plan *p)
 		reply = txn_next_reply(p->txn, part_of(p, g->command, i));
 		if (g->stage == STAGE_READ ? !step_take_item(reply, &g->items[i]) : is_error(reply))
 			gathering_fail(g, reply);
+		if (g->stage == STAGE_PUT && g->items[i].expiry.form != EXPIRY_NONE)
+			(void)txn_next_reply(
+			    p->txn, part_of(p, g->command, i)); /* see step_add_change */
 	}
 	if (g->stage == STAGE_READ && !g->failed)
 		gather_decide(&g->parsed.call, g->items, &g->reply);
 	if (g->stage == STAGE_PUT && g->failed)
-		gather_cancel(&g->parsed.call, g->items, g->command->keys);
+		gather_cancel(g->items, g->command->keys);
 	if (g->stage == STAGE_PUT && gather_has_more(g->items, g->command->keys)) {
 		txn_forget_reply(p->txn, g->items[0].value.len);
 		g->items[0].piece.rank = g->items[0].piece.next;

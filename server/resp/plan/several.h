@@ -104,7 +104,8 @@ bool step_take_item(struct slice reply, struct resp_item *item);
 void step_add_probe(struct txn *t, unsigned part, const struct resp_call *call);
 bool step_shows_update(struct slice reply);
 
-/* Adds a step that applies the change of ITEM. Its reply is OK or an error. */
+/* Adds a step that applies the change of ITEM. Its reply is OK or an error. A put with an expiry
+ * option takes two steps: a SET, and an ITEM_KEEP that lets an overlapping flush remove the key. */
 void step_add_change(struct txn *t, unsigned part, const struct resp_item *item);
 
 #endif

@@ -271,10 +271,13 @@ add_change(struct txn *t, unsigned part, const struct resp_item *item)
 void
 step_add_change(struct txn *t, unsigned part, const struct resp_item *item)
 {
-	if (item->change == ITEM_PUT && item->expiry.form != EXPIRY_NONE)
-		add_set(t, part, item);
-	else
+	if (item->change != ITEM_PUT || item->expiry.form == EXPIRY_NONE) {
 		add_change(t, part, item);
+		return;
+	}
+	add_set(t, part, item);
+	add_change(t, part,
+	    &(struct resp_item){.name = item->name, .db = item->db, .flushed = item->flushed});
 }
 
 /* ---------------------------------------------------------------- at the primary */

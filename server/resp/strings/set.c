@@ -216,28 +216,6 @@ resp_exec_getset(const struct resp_call *call)
 	run_set(call, &(struct set){.value = call->argv[2], .get = true});
 }
 
-/* Stores the value behind key number I. */
-static enum store_result
-set_pair(const struct resp_call *call, uint32_t i, enum store_mode mode)
-{
-	const struct slice value = call->argv[resp_key_index(call, i) + 1];
-	struct store_head head;
-	struct target t;
-
-	target_of(&t, call, i);
-	head = item_head_new(&t, value.len);
-	return item_set(&t, &head, value.ptr, mode);
-}
-
-void
-resp_exec_setnx(const struct resp_call *call)
-{
-	const enum store_result result = set_pair(call, 0, STORE_ADD);
-
-	if (!item_reply_refusal(call->conn, result))
-		resp_integer(call->conn, result == STORE_OK);
-}
-
 /* It goes on after a refusal, so that no key keeps its previous value. */
 void
 resp_exec_mset(const struct resp_call *call)
@@ -249,18 +227,48 @@ resp_exec_mset(const struct resp_call *call)
 		return;
 	}
 	for (uint32_t i = 0; i < call->argc / 2; i++) {
-		const enum store_result result = set_pair(call, i, STORE_SET);
+		const struct slice value = call->argv[2 * i + 2];
+		enum store_result result;
+		struct store_head head;
+		struct target t;
 
+		target_of(&t, call, i);
+		head = item_head_new(&t, value.len);
+		result = item_set(&t, &head, value.ptr, STORE_SET);
 		first = first != STORE_OK ? first : result;
 	}
 	if (!item_reply_refusal(call->conn, first))
 		resp_ok(call->conn);
 }
 
-/* Decides for a gathered command: sets all keys if the mode of SET allows it for each. */
 static void
-set_all_or_none(const struct resp_call *call, const struct set *set)
+set_only_key(const struct resp_call *call, struct set *set)
 {
+	enum store_result result;
+	struct snapshot old;
+	struct target t;
+
+	target_of(&t, call, 0);
+	set->value = call->argv[resp_key_index(call, 0) + 1];
+	result = store_value(&t, set, &old);
+	if (!item_reply_refusal(call->conn, result))
+		resp_integer(call->conn, result == STORE_OK);
+}
+
+void
+resp_exec_setnx(const struct resp_call *call)
+{
+	set_only_key(call, &(struct set){.mode = STORE_ADD});
+}
+
+/* For a gathered command: sets all keys if the mode of SET allows it for each. */
+static void
+set_all_or_none(const struct resp_call *call, struct set *set)
+{
+	if (call->items == NULL) {
+		set_only_key(call, set);
+		return;
+	}
 	for (uint32_t i = 0; i < resp_key_count(call); i++) {
 		if (set->mode == (call->items[i].found ? STORE_ADD : STORE_REPLACE)) {
 			resp_integer(call->conn, 0);
