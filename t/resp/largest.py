@@ -35,7 +35,7 @@ def rows():
     """The names of all rows that a client can execute, except for the HELP subcommands."""
     text = "".join(open(os.path.join(TABLES, name), encoding="utf-8").read() for name in os.listdir(TABLES))
     return {name for name, rest in re.findall(r'^RESP\(\w+, "([a-z][a-z_|-]*)",(.*)', text, re.M)
-            if "RESP_INTERNAL" not in rest and not rest.endswith("container,") and not name.endswith("|help")}
+            if "RESP_INTERNAL" not in rest and " container," not in rest and not name.endswith("|help")}
 
 
 def row_of(words, names):
