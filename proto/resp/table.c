@@ -23,6 +23,7 @@ static_assert((int)RESP_KEY_IS_READ == ACCESS && RESP_KEY_IS_WRITTEN == (UPDATE 
 	static_assert(!((key_flags)&ACCESS) || !((key_flags)&DELETE) ||                            \
 		((effect) & (RESP_POPS | RESP_MOVES)),                                             \
 	    name ": a command that reads what it deletes is a pop or a move");                     \
+	static_assert(!((effect)&RESP_POPS) || ((key_flags)&ACCESS), name ": a pop has ACCESS");   \
 	static_assert(!((traits)&TRAIT_GATHERED) || !((key_flags) & (ACCESS | THEN(ACCESS))) ||    \
 		(last) == 1 || (last) == 2,                                                        \
 	    name ": a gathered command reads the values of at most two keys");

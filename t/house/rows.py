@@ -29,6 +29,7 @@ SAMPLES = [
     ("CMD_READ", "RESP_REMOVES", "RO", "a write must state its effect"),
     ("CMD_WRITE", "RESP_ADDS", "0", "has key_flags if it has keys"),
     ("CMD_WRITE", "RESP_REMOVES", "RW | ACCESS | DELETE", "is a pop or a move"),
+    ("CMD_WRITE", "RESP_POPS", "RW | DELETE", "a pop has ACCESS"),
 ]
 TABLE = Path("proto/resp/table.c")
 
