@@ -46,7 +46,7 @@ def check_lists(path):
             is_allowed = str(path) in OWN_CASES and re.search(rf"\b{OWN_CASES[str(path)]}[(\[]", text)
             if len(named) > COMMANDS_MAX and not is_allowed:
                 house.find(path, number, f"lists {len(named)} Redis commands: use a column of their rows")
-            named, text = set(), ""
+            named, text = set(), line
 
 
 def errors_with(row):
