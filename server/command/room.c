@@ -93,7 +93,7 @@ write_effect_of(struct worker *w, const struct command *cmd, const struct store_
 }
 
 /* The first write decides. If that only tidies, what it removes may not exist, so a later addition
- * counts as an update. A script judges its own room, so a write behind it only adds a condition. */
+ * counts as an update. A script judges its own room, so a later write only adds a condition. */
 void
 room_need_add(
     struct room_need *n, struct worker *w, const struct command *cmd, const struct store_key *key)

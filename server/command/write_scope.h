@@ -16,7 +16,7 @@ struct write_scope {
 	struct store_claim *claim; /* the locks, which are granted */
 	struct change_group
 	    *group; /* collects the changes, so that they are journaled and replicated together */
-	uint64_t now_ms;            /* the store's clock stands still at this time */
+	uint64_t now_ms;            /* the store's clock is held at this time */
 	enum reserve_access access; /* how much of the reserve the writes may use (room.h) */
 	bool ends_group;            /* no later scope adds to GROUP */
 

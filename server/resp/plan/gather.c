@@ -13,7 +13,7 @@
 
 #define VALUES_MAX 2u
 
-/* Whether CALL needs the value of item I. The second item of MOVE has no argument of its own. */
+/* Whether CALL needs the value of item I. The second item of MOVE has no key argument. */
 static bool
 gather_needs_value(const struct resp_call *call, uint32_t i)
 {
