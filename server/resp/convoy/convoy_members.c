@@ -447,7 +447,8 @@ convoy_take_members(struct conn *c, struct write_convoy *v)
 	struct slice members;
 
 	ASSERT(v->stage == CONVOY_GATHERS && v->lanes == NULL);
-	if (v->input->len == 0 || !resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE))
+	if (SHORTCUT_IS_OFF(WRITE_CONVOY) || v->input->len == 0 ||
+	    !resp_path_is_open(c, FAST_WRITE_CONVOY, FAST_NONE))
 		return false;
 	/* Without receipts, single commands are forwarded, and so need no lanes. */
 	s.keeps_order = !v->has_leading_block && !(v->may_be_passed && receipts_are_on(c));
