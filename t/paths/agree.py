@@ -10,6 +10,7 @@ import time
 sys.path[1:1] = [os.path.join(os.path.dirname(__file__), "..", name) for name in ("lib", "resp")]
 import conditions  # noqa: E402
 import differences  # noqa: E402
+import modes  # noqa: E402
 import places  # noqa: E402
 import restartable  # noqa: E402
 import samples  # noqa: E402
@@ -57,6 +58,8 @@ def batches_of(everything, turn):
 
 
 def can_take(sample, place, way):
+    if way == "lanes" and not (modes.DURABLE and place.other_tag and "CMD_WRITE" in sample.flags):
+        return False
     if place.name == "two_primaries" and len(sample.keys) < 2:
         return False
     if place.name == "cluster_port" and sample.protocol != "redis":

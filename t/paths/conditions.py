@@ -72,7 +72,7 @@ class Plain(contextlib.ExitStack):
         prefixes = ["in:"] * len(sample.keys)
         if prefixes and self.outside is not None:
             prefixes[self.outside] = "out:"
-        return samples.Case(sample, prefixes, self.place.tags)
+        return samples.Case(sample, prefixes, self.place.tags, self.place.other_tag)
 
     def fences(self):
         """A new key on each primary. Its event follows all earlier events of that node."""

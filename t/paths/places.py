@@ -13,7 +13,8 @@ import testlib
 from senders import PASSWORD, Redis
 
 # The client connects to PORT of SERVER, and its keys have TAGS. PRIMARY has the first tag, and is one of NODES.
-Place = collections.namedtuple("Place", "name server port tags primary nodes")
+# OTHER_TAG is a tag of another node, at the places where a pipeline can have lanes.
+Place = collections.namedtuple("Place", "name server port tags primary nodes other_tag", defaults=[None])
 
 USERS = {"admin": "all", "reader": "read,script", "writer": "write,script", "tenant": "read,write,flush,script in:"}
 
@@ -82,8 +83,8 @@ def started(has_rules, options):
         primary, tag, other_tag = find_tags(cluster, ports)
         other = next(node for node in nodes if node is not primary)
         yield [
-            Place("primary", primary, primary.port, [tag], primary, nodes),
-            Place("forwarded", other, other.port, [tag], primary, nodes),
+            Place("primary", primary, primary.port, [tag], primary, nodes, other_tag),
+            Place("forwarded", other, other.port, [tag], primary, nodes, other_tag),
             Place("sidecar", sidecar, sidecar.port, [tag], primary, nodes),
             Place("two_primaries", primary, primary.port, [tag, other_tag], primary, nodes),
             Place("cluster_port", primary, ports[nodes.index(primary)][0], [tag], primary, nodes),

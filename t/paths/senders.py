@@ -12,7 +12,7 @@ SHORT_COMMANDS_MAX = 200
 
 
 class Redis(Resp):
-    WAYS = ["alone", "pipelined", "short_multi", "long_multi", "script", "pipelined_scripts"]
+    WAYS = ["alone", "pipelined", "short_multi", "long_multi", "script", "pipelined_scripts", "lanes"]
 
     def __init__(self, port, user):
         super().__init__(port, timeout=testlib.PATIENCE)
@@ -33,6 +33,12 @@ class Redis(Resp):
     def short_multi(self, case):
         replies = self.pipeline([["MULTI"], case.words, ["EXEC"]] * 2)
         return [self.executed(*replies[:3]), self.executed(*replies[3:])]
+
+    def lanes(self, case):
+        """A transaction for another primary stands between the two."""
+        block = [["MULTI"], case.words, ["EXEC"]]
+        replies = self.pipeline([*block, ["MULTI"], ["DEL", "in:{%s}:between" % case.other_tag], ["EXEC"], *block])
+        return [self.executed(*replies[:3]), self.executed(*replies[6:])]
 
     def long_multi(self, case):
         """The first transaction has too many commands to be short. The second one arrives in pieces."""
