@@ -14,6 +14,7 @@ SCRIPT_TESTS += \
 	t/house/lint.py \
 	t/house/rows.py \
 	t/house/rules.py \
+	t/house/shortcuts.py \
 	t/house/sizes.py \
 	t/house/test_rules.py \
 	t/house/words.py \

@@ -44,6 +44,10 @@ CASES = [
     ("rows", "server/resp/many.c", "{\nf(OP_RESP_A, OP_RESP_B, OP_RESP_C);\ng(OP_RESP_D, OP_RESP_E);\n}\n", "lists 5 Redis commands"),
     ("rows", "server/command/macro.c", "#define ONE(symbol) [OP_RESP_##symbol] = true,\n", "with a macro"),
     ("rows", "proto/resp/table.c", "int accepts_any_row;\n", "must fail with"),
+    ("shortcuts", "server/resp/skip.c", "bool b = SHORTCUT_IS_OFF(SKIP);\n", "SKIP has no row"),
+    *(("shortcuts", "server/core/tbl/shortcuts.h", 'SHORTCUT(IDLE, "GET", "resp/none.py")\n', f"IDLE has no {what}")
+      for what in ("switch", "workload", "test", "run of")),
+    ("shortcuts", "server/resp/ok.c", "/* SHORTCUT_IS_OFF(SKIP) */\n", None),
     ("layers", "server/exec/ok.c", '#include "server/core/worker.h"\n#include "slab/store.h"\n', None),
     ("layers", "server/exec/impl.h", '#include "server/core/worker.h"\n', None),
     ("layers", "server/resp/types/list/pop.c", '#include "server/resp/plan/plan.h"\n', "must not know its path"),
