@@ -53,16 +53,20 @@ SIZES = [Size("small", 10, 10, 2, 3.2, 16, 20), Size("large", 1000, 1000, 100, 1
 
 
 class Target:
-    """Servers, and a client at each of PORTS."""
+    """Servers, and a client at each of PORTS.
 
-    def __init__(self, server: Server | ThreeNodes, ports: list[int]) -> None:
+    A PING ends each pipeline, so that its replies need no parsing. With IS_ALONE, a client sends
+    just one command, whose reply must be one line."""
+
+    def __init__(self, server: Server | ThreeNodes, ports: list[int], is_alone: bool = False) -> None:
         self.server = server
+        self.ping, self.pong = (b"", b"\r\n") if is_alone else (PING, PONG)
         self.clients = [Resp(port) for port in ports]
         self.buffer = bytearray(1 << 20)
 
     def read_to_pong(self, connection: socket.socket) -> None:
         tail = b""
-        while not tail.endswith(PONG):
+        while not tail.endswith(self.pong):
             if not (count := connection.recv_into(self.buffer)):
                 self.server.give_up("closed a connection")
             if not tail and self.buffer.startswith(b"-"):
@@ -73,8 +77,8 @@ class Target:
         return sum(map(cpu_seconds, self.server.pids))
 
     def measure(self, requests: list[bytes], seconds: float) -> float:
-        """Microseconds of CPU time per pipeline. A PING ends each, so that its replies need no parsing."""
-        pipelines = [request + PING for request in requests]
+        """Microseconds of CPU time per pipeline."""
+        pipelines = [request + self.ping for request in requests]
         before, end, count = self.cpu(), time.monotonic() + seconds, 0
         while count == 0 or time.monotonic() < end:
             for client, pipeline in zip(self.clients, pipelines):
