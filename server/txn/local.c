@@ -11,6 +11,7 @@
 #include <sys/param.h>
 
 #include "server/command/gate.h"
+#include "server/command/write_scope.h"
 #include "server/core/barrier.h"
 #include "server/core/compat.h"
 #include "server/core/shortcut.h"
@@ -271,7 +272,7 @@ txn_lock_at_once(struct txn *t)
 {
 	struct worker *w = t->worker;
 	const struct cluster_worker *cw = w->cluster;
-	struct store_claim *outer;
+	struct write_scope scope;
 	unsigned uses = 0;
 	struct part *p;
 
@@ -298,9 +299,10 @@ txn_lock_at_once(struct txn *t)
 	p->branch.view = route_view_of(w);
 	p->branch.state = BRANCH_HOLDING;
 	on_running(&p->branch);
-	outer = store_claim_enter(w->store, &p->branch.wait.claim);
+	scope = (struct write_scope){.claim = &p->branch.wait.claim};
+	write_scope_enter(&scope, w->store);
 	branch_start_clock(&p->branch);
-	store_claim_leave(outer);
+	write_scope_leave(&scope);
 	return true;
 }
 
