@@ -460,6 +460,7 @@ run(const struct resp_call *call, const struct command_call *steps)
 {
 	if (unlikely(call->session->special != 0) ? !admit_special(call) : !admit(call, false)) {
 		buffer_fini(&call->session->staged);
+		call->session->audited_ahead = 0; /* a second audit line is better than none */
 		return false;
 	}
 	if (is_diverted(call)) {
@@ -502,6 +503,7 @@ run_command(struct conn *c, const struct command_call *call)
 	if (unlikely(!resp_call_init_hashed(&resp, c, cmd, call->key))) {
 		buffer_fini(&c->session->staged);
 		c->session->refused = true;
+		c->session->audited_ahead = 0;
 		/* The next commands rely on a MULTI, WATCH or EXEC. */
 		if (resp.row->flags & RESP_UNQUEUED)
 			conn_close(c, CONN_ERROR);

@@ -125,7 +125,9 @@ struct resp_session {
 	bool should_move;          /* see sentinel/minority.c */
 	bool has_unsafe_batch;     /* see convoy/write_convoy.c */
 	uint8_t convoy_halvings;   /* likewise */
-	bool was_paused;           /* the next command has waited for the end of a CLIENT PAUSE */
+	uint16_t
+	    audited_ahead; /* commands at the front of the input that a write convoy has audited */
+	bool was_paused;   /* the next command has waited for the end of a CLIENT PAUSE */
 
 	union {
 		struct {

@@ -323,6 +323,18 @@ def skipped_followers_shorten_the_next_convoy():
         assert [c.read() for _ in range(401)] == [2, *range(1, 401)]
 
 
+def skipped_followers_are_audited_once():
+    """The large replies make the primary skip the rest of each convoy."""
+    kinds = ["INCR @n%d", "MULTI; SET @n%d 1; EXEC", "MSET @n%d 1 @a 1", "GET @n%d", "EVAL return 1 @n%d", "BLPOP @n%d list 0.001"]
+    with standalone("--profile=redis", "--audit-keys=*") as (server, _), Resp(server.port) as c:
+        assert c.call("SET", "large", "x" * 300000) == "OK"
+        c.pipeline(parsed([line for n in range(60) for line in ("DEL @a @b", "GET large", kinds[n % len(kinds)] % n)]))
+        assert c.call("TYPE", "last") == "none"
+        testlib.wait_for(lambda: "type last" in server.output(), "the audit log")
+        assert re.findall(r"audit: .* \{tag\}n(\d+)$", server.output(), re.M) == [str(n) for n in range(60)]
+        assert server.output().count("get large") == 60
+
+
 @full_story
 def blocks_before_a_pop_fail_in_time():
     with standalone("--profile=redis") as (server, disk), Resp(server.port) as c:
@@ -401,6 +413,6 @@ if __name__ == "__main__":
     with preload.library("failing_disk"):
         voting.run([every_write_is_listed, one_server, one_primary, several_primaries, a_lost_replica_fails_only_its_own_tags,
                     mixed_convoys_survive_kills, hoarders_with_several_primaries_are_closed, commands_are_counted_once,
-                    skipped_followers_shorten_the_next_convoy,
+                    skipped_followers_shorten_the_next_convoy, skipped_followers_are_audited_once,
                     blocks_before_a_pop_fail_in_time, a_block_follows_a_reply_that_waits, a_script_is_finished_only_after_a_write_of_its_block,
                     disabled_scripts_do_not_follow, a_full_server_admits_each_write], __doc__)

@@ -197,8 +197,13 @@ resp_audit(const struct resp_call *call)
 	if ((call->row->flags & CMD_ADMIN) && !is_malformed_flushall(call) &&
 	    !resp_gets_loading(call))
 		authorize_note_admin(c, call->cmd, call->row->name, *flushed_prefix(call));
-	if (likely(server->audited == NULL) || call->key == NULL || command_has_waited(c) ||
-	    resp_gets_loading(call))
+	if (likely(server->audited == NULL) || command_has_waited(c))
+		return;
+	if (call->session->audited_ahead > 0) {
+		call->session->audited_ahead--;
+		return;
+	}
+	if (call->key == NULL || resp_gets_loading(call))
 		return;
 	for (uint32_t i = 0, n = resp_key_count(call); i < n; i++)
 		(void)conn_audit_key(

@@ -38,7 +38,6 @@ struct convoy_lanes {
 
 /* ---------------------------------------------------------------- plans */
 
-/* Unlike convoy_add_members, this does not audit the command, because run.c has done so. */
 static void
 add_leader(struct conn *c, struct resp_plan *p, const struct convoy_lanes *all)
 {

@@ -417,7 +417,6 @@ convoy_add_members(struct conn *c, struct resp_plan *p, struct slice members, bo
 	struct stored_call s;
 
 	while (convoy_take_call(c, &members, &s)) {
-		resp_audit(&s.call);
 		if (s.cmd.op == OP_RESP_MULTI) {
 			place = PLACE_BEGINS_BLOCK;
 		} else if (s.cmd.op == OP_RESP_EXEC) {
@@ -435,6 +434,22 @@ convoy_add_members(struct conn *c, struct resp_plan *p, struct slice members, bo
 		}
 		resp_call_fini(&s.call);
 	}
+}
+
+/* A member is audited before it may run. If it is skipped, it stays in the input, and is not audited
+ * again. */
+static void
+audit_members(struct conn *c, struct slice members)
+{
+	struct stored_call s;
+	uint16_t count = 0;
+
+	c->worker->awaits.resumed = NULL; /* only the leader can have waited */
+	for (; convoy_take_call(c, &members, &s); count++) {
+		resp_audit(&s.call);
+		resp_call_fini(&s.call);
+	}
+	c->session->audited_ahead += count;
 }
 
 bool
@@ -459,6 +474,8 @@ convoy_take_members(struct conn *c, struct write_convoy *v)
 		return false;
 	c->gathers = true;
 	members = find_members(&s);
+	if (unlikely(c->worker->server->audited != NULL))
+		audit_members(c, members);
 	if (s.needs_lanes)
 		return convoy_lanes_init(c, v, members);
 	convoy_add_members(c, v->plan, members, v->has_leading_block);

@@ -290,6 +290,8 @@ consume_next(struct conn *c, struct write_convoy *v)
 
 	if (!convoy_take_call(c, v->input, &s))
 		return false;
+	if (c->session->audited_ahead > 0)
+		c->session->audited_ahead--;
 	consume(v, &s.call);
 	if (monitor_is_on(c->worker))
 		show_to_monitors(v, &s.call);
