@@ -70,7 +70,7 @@ class Case:
     """A sample with names for its keys. PREFIXES has one for each key, and the keys have the hash TAGS in turn.
     OTHER_TAG has another primary than the first key."""
 
-    def __init__(self, sample, prefixes, tags, other_tag):
+    def __init__(self, sample, prefixes, tags, other_tag=None):
         self.sample, self.other_tag = sample, other_tag
         names = {key: "%s{%s}:%03d:%s" % (prefixes[i], tags[i % len(tags)], sample.number, key[1:]) for i, key in enumerate(sample.keys)}
         self.keys = [name.encode() for name in names.values()]
