@@ -86,7 +86,7 @@ tell_limit(struct latency_history *h) REQUIRES(h->lock)
 	int64_t ticks = h->limit > 0 ? (int64_t)(1000.0 * h->limit / measure_tick(h)) : INT64_MAX;
 
 	if (h->limit == 1)
-		ticks = -1; /* also a write that is confirmed in the turn in which it began */
+		ticks = 0;
 	for (uint32_t i = 0; i < h->worker_count; i++)
 		store_relaxed(&h->workers[i]->tally.limit, ticks);
 }

@@ -145,6 +145,7 @@ forward_open_local(struct conn *c, const struct forward_ops *ops, const struct c
 	if (r == NULL)
 		return NULL;
 	slow_note_write(c, cmd, key, &r->noted);
+	r->forward.begun--; /* a log of all requests must see it if it is confirmed in this turn */
 	return &r->forward;
 }
 

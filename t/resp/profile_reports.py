@@ -36,7 +36,8 @@ def the_slow_log_quotes_commands(_, chance):
                     assert entries == [(words, b"worker")], entries
                 assert logged(c, "SET", "k", "v" * 1000)[0][0][2] == b"v" * 128 + b"... (872 more bytes)"
                 assert logged(c, "SADD", "s", *range(100))[0][0][30:] == [b"28", b"... (71 more arguments)"]
-                assert logged(c, "SADD", "s", *["m" * 200] * 9)[0][0][-1] == b"... (7 more arguments)"
+                for _ in range(300):  # with --durable, some are confirmed in the turn in which they begin
+                    assert [words[-1] for words, _ in logged(c, "SADD", "s", *["m" * 200] * 9)] == [b"... (7 more arguments)"]
 
 
 def the_slow_log_describes_writes_that_wait(_, chance):
