@@ -396,7 +396,6 @@ run_long(const struct resp_call *call)
 		await_turn(call->conn);
 		return false;
 	}
-	call->conn->worker->awaits.resumed = NULL; /* the next command has not waited */
 	run_as_plan(call);
 	buffer_fini(staged);
 	return true;
@@ -511,6 +510,8 @@ run_command(struct conn *c, const struct command_call *call)
 	}
 	accepted = run(&resp, call);
 	resp_call_fini(&resp);
+	if (unlikely(c->worker->awaits.resumed == c)) /* the next command has not waited */
+		c->worker->awaits.resumed = NULL;
 	if (unlikely((c->session->divert != NULL) != (c->session->queued > 0)))
 		store_relaxed(&c->session->queued, c->session->divert != NULL);
 	if (unlikely(progress_count - effort >= CLOCK_WORK))
