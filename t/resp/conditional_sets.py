@@ -9,6 +9,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
+import modes
 import testlib
 from resp import Resp
 
@@ -39,7 +40,8 @@ def msetex_has_one_winner_for_a_single_key(cluster, _):
 
 def placements(cluster):
     """A client of each node, with two keys that share a primary, and with two that do not."""
-    far = next(key for key in ("far%d" % n for n in range(100)) if cluster.holders(key.encode())[0] != cluster.holders(b"{tag}a")[0])
+    others = (key for key in ("far%d" % n for n in range(100)) if cluster.holders(key.encode())[0] != cluster.holders(b"{tag}a")[0])
+    far = "far" if modes.SINGLE else next(others)
     for node in cluster.nodes:
         for keys in (("{tag}a", "{tag}b"), ("{tag}a", far)):
             with Resp(node.port) as c:
