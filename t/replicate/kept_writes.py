@@ -75,7 +75,7 @@ def wait_fails_if_the_replica_is_full():
 @full_story
 def psync_fails_if_a_value_in_several_frames_is_refused():
     value = b"v" * 900000
-    with restartable.Nodes(3, ["-M", "-m", "64"], own_options={1: ["-m", "8"]}) as cluster:
+    with restartable.Nodes(3, ["-M", "-m", "64"], own_options={1: ["-m", "8", "--memory-ceiling=8"]}) as cluster:
         primary, small, third = cluster.nodes
         keys = cluster.keys_of(primary, small)[:14]
         with primary.connect() as c:
