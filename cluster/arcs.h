@@ -12,6 +12,14 @@ struct arcs {
 	uint64_t begin, end;
 };
 
+/* Whether the arcs of A and B show what happens to each key. Across a switch, in either order, the
+ * keys must have their points of the sharded ring. */
+static inline bool
+arcs_are_comparable(const struct topology *a, const struct topology *b)
+{
+	return topology_may_follow(a, b) || topology_may_follow(b, a);
+}
+
 /* Returns what arcs_next goes on from. For the arcs of one list, both are the same. */
 static inline struct arcs
 arcs_of(const struct topology *a, const struct topology *b)

@@ -87,7 +87,7 @@ changes_between(const struct topology *from, const struct topology *to, uint64_t
 {
 	struct arcs arcs = arcs_of(from, to);
 
-	ASSERT(topology_same_kind(from, to));
+	ASSERT(arcs_are_comparable(from, to));
 	*changes = (struct changes){0};
 	if (topology_digest(from) == topology_digest(to))
 		return;
@@ -135,7 +135,7 @@ changes_keep_owners(const struct topology *from, const struct topology *to)
 {
 	struct arcs arcs = arcs_of(from, to);
 
-	ASSERT(topology_same_kind(from, to));
+	ASSERT(arcs_are_comparable(from, to));
 	while (arcs_next(&arcs)) {
 		uint16_t owner, held[TOPOLOGY_HOLDERS_MAX];
 		unsigned n = topology_copies(from, (uint32_t)arcs.begin, held), i = 0;

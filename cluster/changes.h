@@ -22,7 +22,7 @@ struct changes {
 	bool held;                           /* the node comes to hold keys or loses some */
 };
 
-/* Compares the list FROM with TO, which follows it, as the node with this id sees them. Both are of one kind of ring.
+/* Compares the list FROM with TO, which follows it, as the node with this id sees them. See arcs_are_comparable.
  * Walks over both rings, some milliseconds for 100 nodes, unless the lists are the same but for their epochs. */
 void changes_between(const struct topology *from, const struct topology *to, uint64_t node_id,
     struct changes *changes);

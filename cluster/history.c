@@ -67,6 +67,16 @@ history_learn(struct history *h, struct slice text)
 	topology_free(&t);
 }
 
+void
+history_forget(struct history *h, uint64_t epoch)
+{
+	lock_take(&h->lock);
+	for (unsigned i = 0; i < HISTORY_LENGTH; i++)
+		if (h->entries[i].epoch < epoch)
+			h->entries[i].epoch = 0;
+	lock_release(&h->lock);
+}
+
 bool
 history_has(struct history *h, uint64_t first, uint64_t end)
 {

@@ -39,6 +39,9 @@ void history_add(struct history *h, const struct topology *t);
  * its place stays. */
 void history_learn(struct history *h, struct slice text);
 
+/* Drops the topologies before EPOCH. */
+void history_forget(struct history *h, uint64_t epoch);
+
 /* Whether H has the topologies of all epochs from FIRST up to the one before END. */
 bool history_has(struct history *h, uint64_t first, uint64_t end);
 

@@ -54,7 +54,7 @@ moves_between(const struct topology *from, const struct topology *to,
 {
 	struct arcs arcs = arcs_of(from, to);
 
-	ASSERT(topology_same_kind(from, to));
+	ASSERT(arcs_are_comparable(from, to));
 	*moves = (struct moves){0};
 	while (arcs_next(&arcs)) {
 		struct holders before, after;

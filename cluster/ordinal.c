@@ -83,7 +83,7 @@ ordinal_is_scaled(const struct topology *saved, const struct topology *given)
 	const struct topology_options *now = topology_options(given);
 	const struct slice prefix = ordinal_prefix(topology_node(given, 0)->name);
 
-	if (!topology_same_kind(saved, given) || before->points != now->points ||
+	if (!topology_may_follow(given, saved) || before->points != now->points ||
 	    before->replicas != now->replicas)
 		return false;
 	return is_numbered(saved, prefix) && is_numbered(given, prefix);

@@ -45,7 +45,7 @@ enum ring_kind {
 	 * of keys, so topologies that differ in it are of different kinds. RING_SLOTS always has it. */
 	RING_HASH_TAGS = 0x80,
 
-	/* Shifted left by the number of a database from 1 to 15: all of its keys have one point.
+	/* Shifted left by the number of a database from 0 to 15: all of its keys have one point.
 	 * topology_kind adds these bits, which can differ from one epoch to the next. */
 	RING_GROUPED = 0x100
 };
@@ -68,6 +68,13 @@ static inline bool
 ring_kind_is_single(enum ring_kind kind)
 {
 	return kind & RING_SINGLE;
+}
+
+/* Whether a running cluster can change from RING_SINGLE to KIND: see topology_is_switch. */
+static inline bool
+ring_kind_follows_single(enum ring_kind kind)
+{
+	return ring_kind_is_weighted(kind) && (kind & RING_HASH_TAGS);
 }
 
 /* With RING_SINGLE, the point of every key and the only vnode of every node. */

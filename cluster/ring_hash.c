@@ -107,6 +107,13 @@ hash_of(uint8_t kind)
 	return kind == RING_TWEMPROXY ? RING_HASH_FNV1A_64 : RING_HASH_MD5;
 }
 
+/* Whether NAME, which has FORM, is in a grouped database. A name without a form is in database 0. */
+static inline bool
+is_in_group(enum ring_kind kind, struct slice name, unsigned form)
+{
+	return form != 0 ? ring_kind_groups(kind, key_name_db(name)) : kind & RING_GROUPED;
+}
+
 /* The point of NAME in a database that honours hash tags. */
 static uint32_t
 tagged_point(enum ring_kind kind, struct slice name)
@@ -117,7 +124,7 @@ tagged_point(enum ring_kind kind, struct slice name)
 
 	if (ring_kind_is_single(kind))
 		return RING_SINGLE_POINT;
-	if (form != 0 && ring_kind_groups(kind, key_name_db(name)))
+	if (is_in_group(kind, name, form))
 		return ring_group_point(key_name_db(name));
 	if (form == KEY_FORM_LONG_TAGGED)
 		return little_endian((const unsigned char *)name.ptr +
@@ -133,7 +140,7 @@ slotted_point(enum ring_kind kind, struct slice name)
 {
 	struct key_parts key;
 
-	if (likely(!key_name_is_encoded(name)))
+	if (likely(!key_name_is_encoded(name) && !(kind & RING_GROUPED)))
 		return slot_point_of_key(name);
 	key = key_name_parse(name);
 	if (ring_kind_groups(kind, key.db) ||
@@ -188,8 +195,7 @@ ring_key_is_tagged(enum ring_kind kind, struct slice key)
 	if (!(kind & RING_HASH_TAGS) && key_name_db(key) == 0)
 		return false;
 	return ring_kind_is_single(kind) || form == KEY_FORM_LONG_TAGGED ||
-	    (form != 0 && ring_kind_groups(kind, key_name_db(key))) ||
-	    (form != KEY_FORM_LONG && ring_hash_tag(key).len > 0);
+	    is_in_group(kind, key, form) || (form != KEY_FORM_LONG && ring_hash_tag(key).len > 0);
 }
 
 /* Whether KEY is tagged exactly if its name has a hash tag. */
@@ -198,7 +204,7 @@ shows_its_tag(enum ring_kind kind, struct slice key)
 {
 	const unsigned db = key_name_db(key);
 
-	if (db == 0 ? !(kind & RING_HASH_TAGS) : ring_kind_groups(kind, db))
+	if ((db == 0 && !(kind & RING_HASH_TAGS)) || ring_kind_groups(kind, db))
 		return false;
 	return key.len < KEY_NAME_MAX || key_name_form(key) <= KEY_FORM_SHORT;
 }

@@ -19,9 +19,8 @@
 #include "cluster/layout.h"
 #include "cluster/topology_impl.h"
 
-#define MAGIC     "ringcache-topology 1 "
-#define DURABLE   "durable/"
-#define GROUPABLE ((1u << KEY_LOW_DATABASES) - 2) /* all databases but 0 */
+#define MAGIC   "ringcache-topology 1 "
+#define DURABLE "durable/"
 
 const char *
 topology_status_text(enum topology_status status)
@@ -420,7 +419,9 @@ check_options(const struct topology_options *o)
 		return TOPOLOGY_BAD_CLUSTER;
 	if (o->epoch == 0 || o->epoch > TOPOLOGY_EPOCH_MAX)
 		return TOPOLOGY_BAD_EPOCH;
-	if ((o->grouped | o->paused) & ~GROUPABLE)
+	if ((o->grouped | o->paused) >> KEY_LOW_DATABASES != 0 || (o->paused & 1))
+		return TOPOLOGY_BAD_RING;
+	if ((o->grouped & 1) && !(o->kind & RING_HASH_TAGS))
 		return TOPOLOGY_BAD_RING;
 	return o->replicas > TOPOLOGY_REPLICAS_MAX ? TOPOLOGY_BAD_REPLICAS : TOPOLOGY_OK;
 }

@@ -85,7 +85,8 @@ struct topology_options {
 	unsigned points;     /* see struct ring_options */
 	unsigned replicas;   /* copies beside that of the primary */
 
-	/* Bit masks of the Redis databases 1 to 15; see server/membership/changes/regroup.h. */
+	/* Bit masks of the Redis databases 1 to 15; see server/membership/changes/regroup.h. Only a
+	 * switch (topology_is_switch) can group database 0, and no release before 0.6.0 reads that. */
 	uint32_t grouped; /* all keys have one point */
 	uint32_t paused;  /* no key has a primary */
 
@@ -185,10 +186,29 @@ topology_same_kind(const struct topology *a, const struct topology *b)
 	return topology_options(a)->kind == topology_options(b)->kind;
 }
 
-/* Returns the databases that only one of A and B groups. */
+/* Whether the change from FROM to TO is the *switch* of `ringctl placement sharded`: from a single
+ * primary to the ring native with hash tags, or to the ring slots. Every key gets another point.
+ * FROM has one range, so it gives the right holders for the new points too, and code that compares
+ * the two topologies by arcs stays correct. A change in the other direction lacks that property. */
+static inline bool
+topology_is_switch(const struct topology *from, const struct topology *to)
+{
+	return topology_is_single(from) && ring_kind_follows_single(topology_options(to)->kind);
+}
+
+/* Whether a cluster with the ring of FROM can later have the ring of TO. */
+static inline bool
+topology_may_follow(const struct topology *from, const struct topology *to)
+{
+	return topology_same_kind(from, to) || topology_is_switch(from, to);
+}
+
+/* Returns the databases that only one of A and B groups. A switch regroups none. */
 static inline uint32_t
 topology_regrouped(const struct topology *a, const struct topology *b)
 {
+	if (topology_is_single(a))
+		return 0;
 	return topology_options(a)->grouped ^ topology_options(b)->grouped;
 }
 

@@ -43,10 +43,9 @@ topology_are_grouped(const struct topology *t, struct slice a, struct slice b)
 struct slice
 topology_tag(const struct topology *t, unsigned db, struct slice key)
 {
-	const bool has_tags =
-	    db == 0 ? t->options.kind & RING_HASH_TAGS : !ring_kind_groups(topology_kind(t), db);
+	const bool has_tags = db != 0 || (t->options.kind & RING_HASH_TAGS);
 
-	return has_tags && !topology_is_single(t) ? ring_hash_tag(key) : SLICE_LITERAL("");
+	return has_tags && !topology_groups(t, db) ? ring_hash_tag(key) : SLICE_LITERAL("");
 }
 
 size_t

@@ -213,6 +213,12 @@ leave_living(struct agreement *a, struct map_set *set)
 			map_set_remove(set, i);
 }
 
+static bool
+proposes_switch(const struct agreement *a)
+{
+	return topology_is_switch(a->proposer.map->topology, a->proposer.proposal->topology);
+}
+
 /* Finds the nodes that live and lose keys by the proposal, and the owners of keys of which one of these has the first copy: they
  * would go on acknowledging writes that only this one has. */
 static void
@@ -221,6 +227,12 @@ find_losers(struct agreement *a)
 	const struct map *map = a->proposer.map, *next = a->proposer.proposal;
 	struct map_set losers;
 
+	/* No write and no transaction may span a switch, so it leaves out no node, alive or not. */
+	if (proposes_switch(a)) {
+		for (unsigned i = 0; i < topology_count(map->topology); i++)
+			map_set_add(&a->releases, i);
+		return;
+	}
 	map_losers(map, next, &losers);
 	leave_living(a, &losers);
 	a->releases = losers;
@@ -244,6 +256,32 @@ choose_map(struct agreement *a, uint64_t now)
 	begin_phase(a, AGREEMENT_PLANS, now);
 }
 
+static bool
+has_released(const struct agreement *a, unsigned index)
+{
+	return a->voter.released[index] == a->proposer.proposal->digest;
+}
+
+/* Before a switch, the other nodes finish their transactions, and need the primary for that. */
+static bool
+releases_later(const struct agreement *a, unsigned index)
+{
+	const struct map *map = a->proposer.map;
+
+	if (!proposes_switch(a) || index != map_roles(map, RING_SINGLE_POINT).owner)
+		return false;
+	for (unsigned i = 0; i < topology_count(map->topology); i++)
+		if (i != index && !has_released(a, i))
+			return true;
+	return false;
+}
+
+static uint64_t
+time_for_releases(const struct agreement *a)
+{
+	return proposes_switch(a) ? a->options.lease : a->options.lease / RELEASES_PART;
+}
+
 /* Asks the nodes that lose keys to release them. Returns whether all have. */
 static bool
 ask_for_releases(struct agreement *a, uint64_t now)
@@ -255,9 +293,11 @@ ask_for_releases(struct agreement *a, uint64_t now)
 	for (unsigned i = 0; i < topology_count(map->topology); i++) {
 		uint64_t node = topology_node(map->topology, i)->id;
 
-		if (!map_set_has(&a->releases, i) || a->voter.released[i] == next->digest)
+		if (!map_set_has(&a->releases, i) || has_released(a, i))
 			continue;
 		all = false;
+		if (releases_later(a, i))
+			continue;
 		if (again && node != a->options.node)
 			agreement_send(a, node, &m);
 		else if (again && a->released == 0) {
@@ -285,7 +325,7 @@ give_up(struct agreement *a, uint64_t now)
 		return;
 	}
 	for (unsigned i = 0; i < topology_count(a->proposer.map->topology); i++)
-		any |= a->voter.released[i] == a->proposer.proposal->digest;
+		any |= has_released(a, i);
 	a->plans += a->plans < PLANS_MAX;
 	a->plan_pause = now + a->plans * a->options.lease;
 	a->renews = any;
@@ -336,7 +376,7 @@ go_on(struct agreement *a, uint64_t now)
 		choose_map(a, now);
 	if (a->phase == AGREEMENT_PLANS && ask_for_releases(a, now))
 		begin_phase(a, AGREEMENT_ASKS, now);
-	else if (a->phase == AGREEMENT_PLANS && now - a->begun > lease / RELEASES_PART)
+	else if (a->phase == AGREEMENT_PLANS && now - a->begun > time_for_releases(a))
 		give_up(a, now);
 	if (a->phase == AGREEMENT_PREPARES && now - a->sent >= BALLOTS_AGAIN(a))
 		ask_others(a, &(struct vote_message){.type = VOTE_PREPARE}, now);

@@ -14,7 +14,7 @@ may_follow(const struct agreement *a, const struct map *request)
 	return a->halts && a->phase == AGREEMENT_RESTS && a->authority.id != AUTHORITY_UNKNOWN &&
 	    request->voter_count > 0 && topology_is_durable(next) &&
 	    topology_epoch(next) >= topology_epoch(t) + FORCED_EPOCHS &&
-	    topology_same_kind(t, next) &&
+	    topology_may_follow(t, next) &&
 	    slice_equal(topology_options(t)->cluster, topology_options(next)->cluster);
 }
 

@@ -309,6 +309,36 @@ set_copies(struct draft *d, unsigned replicas)
 	return changed;
 }
 
+static bool
+is_holder(const struct topology *single, unsigned index)
+{
+	unsigned primary;
+
+	return map_holds(single, RING_SINGLE_POINT, topology_node(single, index)->id, &primary);
+}
+
+/* The present holders become the stand-ins of all other nodes, which then fail back as after a new
+ * weight. They are not MAP_JOINS, because a cancel would remove them. */
+static enum job_step
+switch_ring(struct draft *d, const struct map *map)
+{
+	const struct topology_options *goal = topology_options(map->job.goal);
+
+	for (unsigned i = 0; i < d->count; i++)
+		if (!d->nodes[i].eligible || d->nodes[i].replaced)
+			return JOB_WAITS;
+	for (unsigned i = 0; i < d->count; i++) {
+		if (d->nodes[i].witness || is_holder(map->topology, i))
+			continue;
+		d->nodes[i].eligible = false;
+		d->nodes[i].replaced = true;
+		d->incarnations[i] = MAP_RETURNS;
+	}
+	d->options.kind = goal->kind;
+	d->options.grouped = goal->grouped;
+	return count_replaced(d) <= TOPOLOGY_REPLACED_MAX ? JOB_GOES_ON : JOB_WAITS;
+}
+
 /* More copies are made first, and given up last. */
 static enum job_step
 find_step(struct draft *d, const struct map *map)
@@ -332,7 +362,9 @@ find_step(struct draft *d, const struct map *map)
 		return JOB_GOES_ON;
 	if (left || !has_nodes_of(map->topology, goal))
 		return JOB_WAITS;
-	return set_copies(d, copies) ? JOB_GOES_ON : JOB_ENDS;
+	if (set_copies(d, copies))
+		return JOB_GOES_ON;
+	return job_will_switch(map) ? switch_ring(d, map) : JOB_ENDS;
 }
 
 enum job_step
@@ -458,9 +490,15 @@ job_cancel(const struct map *map, struct topology **next, struct map *form)
 /* ---------------------------------------------------------------- goals */
 
 bool
+job_will_switch(const struct map *map)
+{
+	return map->job.state == MAP_JOB_RUNS && topology_is_switch(map->topology, map->job.goal);
+}
+
+bool
 job_is_reached(const struct topology *t, const struct topology *goal)
 {
-	return has_nodes_of(t, goal) &&
+	return has_nodes_of(t, goal) && !topology_is_switch(t, goal) &&
 	    topology_options(t)->replicas == topology_options(goal)->replicas;
 }
 

@@ -2,6 +2,7 @@
  *
  *	new nodes        are listed, and own nothing until they have their items
  *	nodes that go    own nothing first, a few at a time, while others get copies in their place; then they go
+ *	a switch         (topology.h) comes last: nodes without items own nothing at first, so every range keeps its holders
  *	other shares     (weight, zone or address) the same; then the node has its new share, gets its items, and owns keys again
  *
  * The map has the goal, the list that the job ends with (map.h), so any voter goes on with it: whoever has asked for it may leave. A
@@ -41,7 +42,10 @@ struct topology *job_merge(
 /* Whether the next steps from T to GOAL may move the keys of another node to NODE. Nodes are added first. */
 bool job_burdens(const struct topology *t, const struct topology *goal, uint64_t node);
 
-/* Whether T has all nodes of GOAL, and no others, with their shares. */
+/* Whether the job of MAP has a switch ahead. */
+bool job_will_switch(const struct map *map);
+
+/* Whether T has all nodes of GOAL, and no others, with their shares, and needs no switch. */
 bool job_is_reached(const struct topology *t, const struct topology *goal);
 
 #endif

@@ -283,6 +283,8 @@ map_moves(const struct map *from, const struct map *to, uint32_t point)
 	    before.owner == MAP_NOBODY ? MAP_NOBODY : find_same(from, before.owner, to);
 	unsigned copy = before.copy == MAP_NOBODY ? MAP_NOBODY : find_same(from, before.copy, to);
 
+	if (topology_is_switch(from->topology, to->topology))
+		return true;
 	return !is_same(before.owner, owner, after.owner) ||
 	    !is_same(before.copy, copy, after.copy);
 }

@@ -147,7 +147,7 @@ struct map_roles map_roles_of(const struct topology *t, uint32_t point);
 /* Whether the node ID holds POINT by T. Sets PRIMARY in any case, to MAP_NOBODY if there is none. */
 bool map_holds(const struct topology *t, uint32_t point, uint64_t id, unsigned *primary);
 
-/* Whether the keys at POINT have another owner or first copy by TO, which follows FROM. */
+/* Whether the keys at POINT have another owner or first copy by TO, which follows FROM. A switch moves all keys. */
 bool map_moves(const struct map *from, const struct map *to, uint32_t point);
 
 /* Finds the nodes of FROM from which TO takes any key; walks over both rings, 2 ms for 128 nodes. */

@@ -261,6 +261,17 @@ end_votes(struct map *form, const struct topology *t)
 		    .state = job_is_reached(t, form->job.goal) ? MAP_JOB_DONE : MAP_JOB_CANCELLED};
 }
 
+/* A node that this one has never heard gets an incarnation that no process has, and then asks for
+ * its keys. With 0 it would count as drained by an operator. */
+static uint64_t
+incarnation_of(struct agreement *a, uint64_t node)
+{
+	const uint64_t known =
+	    node == a->options.node ? a->options.incarnation : agreement_peer(a, node)->incarnation;
+
+	return known != 0 ? known : MAP_PROCESS;
+}
+
 /* ---------------------------------------------------------------- jobs */
 
 /* Whether all nodes that live have what the map gives them. */
@@ -274,6 +285,22 @@ all_are_whole(struct agreement *a, uint64_t now)
 
 		if (!node->witness && agreement_peer(a, node->id)->whole != map_epoch(map) &&
 		    (node->eligible || agreement_hears(a, node->id, now)))
+			return false;
+	}
+	return true;
+}
+
+/* A switch needs the release of every node, and pauses clients while it waits for one. */
+static bool
+all_can_release(struct agreement *a, uint64_t now)
+{
+	const struct map *map = a->voter.vote.map;
+
+	for (unsigned i = 0; i < topology_count(map->topology); i++) {
+		const uint64_t node = topology_node(map->topology, i)->id;
+
+		if (!agreement_hears(a, node, now) ||
+		    !lease_is_for(map, i, incarnation_of(a, node)))
 			return false;
 	}
 	return true;
@@ -304,6 +331,8 @@ job_is_due(struct agreement *a, const struct draft *d, uint64_t now)
 
 	if (map->job.state != MAP_JOB_RUNS || a->stuck == map_epoch(map) || now < a->plan_pause ||
 	    d->delayed || !all_are_whole(a, now))
+		return false;
+	if (job_will_switch(map) && !all_can_release(a, now))
 		return false;
 	if (job_next(map, NULL, NULL) != JOB_WAITS)
 		return !d->durable || job_is_safe(a, false, now);
@@ -412,17 +441,6 @@ follow_wish(const struct agreement *a, struct map *form, struct topology **made)
 		return true;
 	*made = form->job.goal = job_merge(map->job.goal, map->topology, a->wish->topology);
 	return *made != NULL;
-}
-
-/* A node that this one has never heard gets an incarnation that no process has, and then asks for
- * its keys. With 0 it would count as drained by an operator. */
-static uint64_t
-incarnation_of(struct agreement *a, uint64_t node)
-{
-	const uint64_t known =
-	    node == a->options.node ? a->options.incarnation : agreement_peer(a, node)->incarnation;
-
-	return known != 0 ? known : MAP_PROCESS;
 }
 
 /* The list of an operator, or of a node, is to be the next. */

@@ -30,11 +30,20 @@ awaits_failback(const struct serve_view *view)
 	    changes_fail_back(view->topology, view->next);
 }
 
+/* The roles after the release. A switch moves every key, because POINT is not its next point. */
+static struct role_ids
+next_ids_at(const struct serve_view *view, uint32_t point)
+{
+	if (topology_is_switch(view->topology, view->next))
+		return (struct role_ids){0};
+	return ids_at(view->next, point);
+}
+
 enum serve_role
 serve_role(const struct serve_view *view, uint32_t point, bool marked)
 {
 	const struct role_ids now = ids_at(view->topology, point);
-	const struct role_ids next = view->next != NULL ? ids_at(view->next, point) : now;
+	const struct role_ids next = view->next != NULL ? next_ids_at(view, point) : now;
 	const uint64_t self = view->node;
 
 	ASSERT(view->topology != NULL && (view->next != NULL || !view->given));

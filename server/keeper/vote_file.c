@@ -49,10 +49,10 @@ vote_file_new_voter(struct vote *vote)
 
 /* A digest of what an operator configures, except for the nodes' addresses and order. Never 0. */
 static uint64_t
-membership_digest(const struct topology *t)
+membership_digest(const struct topology *t, enum ring_kind kind)
 {
 	const struct topology_options *o = topology_options(t);
-	uint64_t sum = (uint64_t)o->kind << 48 | (uint64_t)o->points << 16 | o->replicas << 1;
+	uint64_t sum = (uint64_t)kind << 48 | (uint64_t)o->points << 16 | o->replicas << 1;
 
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct topology_node *node = topology_node(t, i);
@@ -63,18 +63,25 @@ membership_digest(const struct topology *t)
 	return sum | 1;
 }
 
+/* Whether PEERS, which has the digest in D, describes T, or did so before a switch. */
+static bool
+describes(const struct state_dir *d, const struct topology *peers, const struct topology *t)
+{
+	return t != NULL && topology_may_follow(peers, t) &&
+	    d->peers == membership_digest(t, topology_options(peers)->kind);
+}
+
 /* Whether the operator has edited --peers to a membership that the cluster of VOTE does not have.
  * An unchanged --peers may just predate `ringctl nodes`, so the saved topology wins over that.
  * A durable topology always wins. */
 static bool
-is_reconfigured(const struct state_dir *d, const struct vote *vote)
+is_reconfigured(const struct state_dir *d, const struct topology *peers, const struct vote *vote)
 {
 	const struct map *map = vote->map;
 
 	return map != NULL && !topology_is_durable(map->topology) && d->peers != 0 &&
 	    d->saved_peers != 0 && d->peers != d->saved_peers &&
-	    d->peers != membership_digest(map->topology) &&
-	    (map->job.goal == NULL || d->peers != membership_digest(map->job.goal));
+	    !describes(d, peers, map->topology) && !describes(d, peers, map->job.goal);
 }
 
 static void
@@ -87,10 +94,10 @@ free_maps(struct vote *vote)
 	map_free(&proposal);
 }
 
-/* Returns whether the file that was read has a voter to continue with. SCALED is the topology of
- * --peers if its number of nodes does not count, or NULL. */
+/* Returns whether the file that was read has a voter to continue with. PEERS is the topology of
+ * --peers, or NULL. With SCALES, its number of nodes does not count. */
 static bool
-take_voter(const struct state_dir *d, const struct topology *scaled, struct vote *vote)
+take_voter(const struct state_dir *d, const struct topology *peers, bool scales, struct vote *vote)
 {
 	if (d->read_error == ENOENT)
 		return false;
@@ -100,10 +107,10 @@ take_voter(const struct state_dir *d, const struct topology *scaled, struct vote
 		    d->path, d->read_error != 0 ? strerror(d->read_error) : "the file is damaged");
 		return false;
 	}
-	if (!is_reconfigured(d, vote))
+	if (!is_reconfigured(d, peers, vote))
 		return true;
-	if (scaled != NULL && agreement_suits(vote->map->topology, false) &&
-	    ordinal_is_scaled(vote->map->topology, scaled))
+	if (scales && agreement_suits(vote->map->topology, false) &&
+	    ordinal_is_scaled(vote->map->topology, peers))
 		return true;
 	log_warn("--peers or the ring options have changed since the last start; discarding the "
 		 "topology saved in %s",
@@ -125,12 +132,12 @@ vote_file_open(const char *dir, uint64_t node, const struct topology *peers, boo
 	}
 	f->path = f->dir.path = dir;
 	f->dir.node = node;
-	f->dir.peers = peers != NULL ? membership_digest(peers) : 0;
+	f->dir.peers = peers != NULL ? membership_digest(peers, topology_options(peers)->kind) : 0;
 	f->timeout = timeout;
 	disk_start(&f->disk, state_dir_read, &f->dir);
 	answered = disk_wait(&f->disk, HUNG);
 	f->tried = answer_clock();
-	if (answered && take_voter(&f->dir, scales ? peers : NULL, vote)) {
+	if (answered && take_voter(&f->dir, peers, scales, vote)) {
 		f->outdated = f->dir.peers != f->dir.saved_peers;
 		return f;
 	}

@@ -93,6 +93,7 @@ struct sidecar_state {
 	/* On a node. */
 	uint32_t count, links; /* of the sidecars that are attached */
 	uint32_t old_links;    /* those of LINKS from releases before 0.4.0 */
+	uint32_t links_before_0_6;
 	uint32_t secret_drops; /* how often the node has stopped accepting a secret */
 	uint64_t violations;   /* links that were closed for a frame that sidecars must not send */
 
@@ -261,6 +262,7 @@ struct cluster_worker {
 	bool given;
 	bool refuses_release; /* atomic; BLOCKER then names the transaction */
 	char blocker[128];
+	bool holds_transactions; /* see txn_drain_own */
 
 	uint64_t offered;     /* the last of CLUSTER->offered that this worker has sent */
 	uint32_t compat_told; /* atomic: the same of server->compat */

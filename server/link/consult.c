@@ -301,8 +301,11 @@ begin_all(struct poll_of_nodes *p)
 bool
 consult_is_other_ring(const struct topology *mine, const struct topology *theirs)
 {
-	return !topology_same_kind(mine, theirs) ||
-	    topology_options(mine)->points != topology_options(theirs)->points;
+	if (topology_options(mine)->points != topology_options(theirs)->points)
+		return true;
+	/* A cluster that has never changed cannot have switched. */
+	return topology_epoch(theirs) > 1 ? !topology_may_follow(mine, theirs)
+					  : !topology_same_kind(mine, theirs);
 }
 
 /* Whether A and B differ in nothing but their nodes. */

@@ -17,6 +17,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/changes/leave.c server/membership/changes/leave.h \
 	server/membership/changes/promotion.c server/membership/changes/promotion.h \
 	server/membership/changes/regroup.c server/membership/changes/regroup.h \
+	server/membership/changes/switch.c server/membership/changes/switch.h \
 	server/membership/changes/roster.c server/membership/changes/roster.h \
 	server/membership/changes/zone.c server/membership/changes/zone.h \
 	server/membership/epochs/blocker.c server/membership/epochs/blocker.h \

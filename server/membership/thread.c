@@ -190,6 +190,13 @@ thread_take_offer(struct membership_thread *t, uint64_t from, struct slice bytes
 		follow_offer(t, top);
 		return;
 	}
+	/* Only a job can switch. */
+	if (from == 0 && !topology_same_kind(t->cluster->topology, top)) {
+		log_warn("rejected topology epoch %llu: it has a different ring type",
+		    (unsigned long long)topology_epoch(top));
+		topology_free(&top);
+		return;
+	}
 	if (votes_rule(t->cluster)) {
 		take_offer_to_vote(t, from, top);
 		return;

@@ -106,6 +106,7 @@ take_topology(struct worker *w)
 	}
 	replicate_on_topology(w);
 	wake_note_routes(w);
+	txn_drain_cancel(w);
 	if (load_relaxed(&w->cluster->cluster->made) == topology_epoch(w->cluster->topology))
 		links_tell_topology(w);
 	else if (released)

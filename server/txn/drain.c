@@ -5,6 +5,12 @@
 /* Released keys that stay here are served again when the vote has ended. */
 #define PAUSE_MS 1500u
 
+/* A transaction of a durable cluster takes up to two syncs. */
+#define OWN_DRAIN_MS 300u
+
+/* A node that loses its quorum after a release gets no next topology. Its clients then get errors. */
+#define HOLD_MS 3000u
+
 static bool
 holds_keys(const struct branch *b)
 {
@@ -45,10 +51,51 @@ txn_drain(struct worker *w, uint64_t patience_ms, char name[TXN_NAME_MAX])
 	return TXN_DRAIN_BLOCKED;
 }
 
+/* A hosted transaction is left to txn_drain: its client is on another node, or on a sidecar. */
+enum txn_drain
+txn_drain_own(struct worker *w, char name[TXN_NAME_MAX])
+{
+	struct txn_worker *tw = w->cluster->txn;
+	const struct txn *t;
+
+	if (!w->cluster->holds_transactions)
+		tw->held_at = link_now(w);
+	w->cluster->holds_transactions = true;
+	TAILQ_FOREACH(t, &tw->txns, entry) {
+		if (t->role != ROLE_CLIENT && t->role != ROLE_GUEST)
+			continue;
+		if (link_now(w) - tw->held_at < OWN_DRAIN_MS)
+			return TXN_DRAIN_WAITS;
+		txn_describe(t, name);
+		return TXN_DRAIN_BLOCKED;
+	}
+	return TXN_DRAIN_DONE;
+}
+
+static void
+end_hold(struct worker *w)
+{
+	struct conn *c;
+
+	w->cluster->holds_transactions = false;
+	TAILQ_FOREACH(c, &w->conns, all)
+		if (c->report != NULL)
+			conn_wake(c);
+}
+
 void
 txn_drain_cancel(struct worker *w)
 {
 	w->cluster->txn->draining = 0;
+	if (w->cluster->holds_transactions)
+		end_hold(w);
+}
+
+void
+txn_drain_tick(struct worker *w)
+{
+	if (w->cluster->holds_transactions && link_now(w) - w->cluster->txn->held_at >= HOLD_MS)
+		end_hold(w);
 }
 
 bool

@@ -40,6 +40,7 @@ struct txn_worker {
 	TAILQ_HEAD(, part) sending; /* parts whose message waits for room on its link */
 	uint64_t numbers;           /* of transactions and watches, so far */
 	uint32_t ticks;
+	uint64_t held_at; /* when cluster_worker.holds_transactions was set, as link_now */
 
 	/* As a primary. */
 	TAILQ_HEAD(, branch) branches;
@@ -343,6 +344,9 @@ txn_end_writing(struct txn *t)
 		barrier_count_half_done(t->worker, false);
 }
 
+/* Writes a description of T for people. */
+void txn_describe(const struct txn *t, char name[TXN_NAME_MAX]);
+
 /* Closes t->delay. Returns whether replies were waiting. */
 bool txn_end_delay(struct txn *t);
 
@@ -435,6 +439,9 @@ void txn_lock_further(struct txn *t);
 
 /* Runs the transaction in the message that B has read. B answers now or later. */
 void txn_host(struct branch *b);
+
+/* drain.c: ends the hold of txn_drain_own if no topology has come in time. */
+void txn_drain_tick(struct worker *w);
 
 /* ---------------------------------------------------------------- deputy.c */
 

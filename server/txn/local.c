@@ -98,14 +98,18 @@ has_written(const struct branch *b)
 	return ((const struct part *)b)->txn->is_writing;
 }
 
-static void
-describe(const struct branch *b, char name[TXN_NAME_MAX])
+void
+txn_describe(const struct txn *t, char name[TXN_NAME_MAX])
 {
-	const struct txn *t = ((const struct part *)b)->txn;
-
 	(void)snprintf(name, TXN_NAME_MAX, "a transaction");
 	if (t->ops->describe != NULL)
 		t->ops->describe(t->context, name);
+}
+
+static void
+describe(const struct branch *b, char name[TXN_NAME_MAX])
+{
+	txn_describe(((const struct part *)b)->txn, name);
 }
 
 static const struct branch_ops local_ops = {.running = on_running,

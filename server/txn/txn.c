@@ -630,7 +630,9 @@ txn_on_tick(struct txn *t)
 bool
 txn_may_start(const struct conn *c)
 {
-	return c->worker->cluster == NULL || LIST_EMPTY(&c->forwards);
+	const struct cluster_worker *cw = c->worker->cluster;
+
+	return cw == NULL || (LIST_EMPTY(&c->forwards) && likely(!cw->holds_transactions));
 }
 
 void

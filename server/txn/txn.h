@@ -136,8 +136,8 @@ void txn_forbid_tearing(struct txn *t);
 /* T consists of independent scripts, and is not counted. If it is refused, they run one by one. */
 void txn_note_convoy(struct txn *t);
 
-/* Whether C may start a transaction: other nodes have answered its earlier commands. If not, C gets
- * a conn_wake when they have. */
+/* Whether C may start a transaction: other nodes have answered its earlier commands, and no switch
+ * holds it back (txn_drain_own). If not, C gets a conn_wake when that changes. */
 bool txn_may_start(const struct conn *c);
 
 void txn_start(struct txn *t);
@@ -367,6 +367,12 @@ enum txn_drain { TXN_DRAIN_WAITS, TXN_DRAIN_DONE, TXN_DRAIN_BLOCKED };
  * TXN_DRAIN_MS, or PATIENCE_MS if one has written. If that one is still running then, NAME gets its
  * description. New ones wait meanwhile. Call it until it no longer waits, or cancel it. */
 enum txn_drain txn_drain(struct worker *w, uint64_t patience_ms, char name[TXN_NAME_MAX]);
+
+/* Before a switch (topology_is_switch), whose ring has other guards and receipts: waits in the same
+ * way until W coordinates no transaction of its clients. txn_may_start is false from the first call
+ * until txn_drain_cancel, so a client's next transaction is planned for the new ring. */
+enum txn_drain txn_drain_own(struct worker *w, char name[TXN_NAME_MAX]);
+
 void txn_drain_cancel(struct worker *w);
 
 /* The link_handler of FRAME_TXN. */

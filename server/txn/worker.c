@@ -49,6 +49,7 @@ txn_tick(struct worker *w)
 	struct txn *t;
 
 	tw->ticks++;
+	txn_drain_tick(w);
 	peer_branches_tick(w);
 	branches_tick(w);
 	while ((t = TAILQ_FIRST(&tw->txns)) != NULL && t->times.tick != tw->ticks) {

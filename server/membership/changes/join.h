@@ -55,6 +55,7 @@ struct join {
 	uint64_t doubted_at; /* when it last lacked the means to learn that, as monotonic_ms */
 	struct growth growth;
 	bool refused; /* atomic: see vet_topology */
+	bool has_reported_placement;
 };
 
 /* Asks the others for their list, and begins with that where it does not name this node. There are no workers yet. Returns for

@@ -18,6 +18,10 @@ regroup_note(struct regrouping *r, const struct topology *from, const struct top
 {
 	const uint32_t changed = topology_regrouped(from, to);
 
+	/* Epoch 1 comes from the configuration, which has no groups. The pause before a regrouping
+	 * has a later epoch, and a database that a switch has grouped keeps its items of epoch 1. */
+	if (topology_epoch(from) == 1)
+		return;
 	for (unsigned db = 0; db < KEY_LOW_DATABASES; db++)
 		if (changed >> db & 1)
 			r->epochs[db] = topology_epoch(from);
@@ -26,8 +30,7 @@ regroup_note(struct regrouping *r, const struct topology *from, const struct top
 void
 regroup_flush(const struct regrouping *r, struct cluster *cl)
 {
-	ASSERT(r->epochs[0] == 0);
-	for (unsigned db = 1; db < KEY_LOW_DATABASES; db++) {
+	for (unsigned db = 0; db < KEY_LOW_DATABASES; db++) {
 		const struct store_flush_mark mark = {
 		    ((r->epochs[db] + 1) << TOPOLOGY_EPOCH_SHIFT) - 1, db, SLICE_LITERAL("")};
 		struct grant_barrier barrier;

@@ -92,7 +92,8 @@ blocker_note(struct membership_thread *t, const struct topology *next, const cha
 		give_up(t, name);
 		return;
 	}
-	if (now >= *held_until + OPEN_MS)
+	/* A switch would wait for the transactions that are held here. */
+	if (now >= *held_until + OPEN_MS && !topology_is_switch(t->cluster->topology, next))
 		store_relaxed(held_until, now + HOLD_MS);
 	show(b, "waits for", name, UINT64_MAX);
 }

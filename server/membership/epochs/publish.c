@@ -76,7 +76,7 @@ follows(const struct topology *old, const struct topology *t)
 	if (topology_epoch(t) <= topology_epoch(old))
 		return false;
 	if (slice_equal(topology_options(t)->cluster, topology_options(old)->cluster) &&
-	    topology_same_kind(t, old))
+	    topology_may_follow(old, t))
 		return true;
 	log_warn("rejected topology epoch %llu: it has a different cluster ID or ring type",
 	    (unsigned long long)topology_epoch(t));
@@ -108,6 +108,9 @@ pass(struct passage *p, struct topology *from, const struct topology *to)
 	custody_pass(p->cl->replicate, from, to, &dropped);
 	learner_follow(p->cl, from, to);
 	regroup_note(p->regrouping, from, to);
+	/* A node that is rolled back to release 0.5.0 must not be sent topologies of two rings. */
+	if (topology_is_switch(from, to))
+		history_forget(&p->cl->history, until);
 	unchanged_follow(&p->unchanged, from, to, p->cl->node_id);
 	if (drops)
 		p->unchanged.held = until;

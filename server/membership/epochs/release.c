@@ -279,6 +279,8 @@ heirs_lack(struct cluster *cl, const struct topology *t, uint64_t milliseconds)
 enum release_result
 release_for(struct cluster *cl, const struct topology *t)
 {
+	const bool may_refuse =
+	    topology_is_switch(cl->topology, t) || any_point(cl->thread, t, is_given);
 	const struct cluster_worker *refuser;
 
 	ASSERT(membership_thread_is_own(cl->thread) && cl->next == NULL);
@@ -286,7 +288,7 @@ release_for(struct cluster *cl, const struct topology *t)
 	    heirs_lack(cl, t, cl->server->settings->durable ? NEARLY_SYNCED_MS : NEARLY_MS) ||
 	    region_delays_handover(cl->server->region, t))
 		return RELEASE_LATER;
-	refuser = ask_workers(cl, t, false, any_point(cl->thread, t, is_given) ? 0 : TXN_DRAIN_MS);
+	refuser = ask_workers(cl, t, false, may_refuse ? 0 : TXN_DRAIN_MS);
 	if (refuser != NULL) {
 		blocker_note(cl->thread, t, refuser->blocker);
 		call_workers(cl, cl->topology, false);
@@ -353,7 +355,7 @@ has_drained(struct worker *w, const struct topology *next)
 {
 	struct cluster_worker *cw = w->cluster;
 	const uint32_t patience = load_relaxed(&cw->cluster->release_patience);
-	enum txn_drain state;
+	enum txn_drain state = TXN_DRAIN_DONE;
 
 	static_assert(sizeof(cw->blocker) == TXN_NAME_MAX, "it takes a transaction's name");
 	if (next == cw->topology) {
@@ -362,7 +364,10 @@ has_drained(struct worker *w, const struct topology *next)
 	}
 	if (patience == 0 && load_relaxed(&cw->refuses_release))
 		return false;
-	state = txn_drain(w, patience != 0 ? patience : TXN_DRAIN_MS, cw->blocker);
+	if (patience == 0 && topology_is_switch(cw->topology, next))
+		state = txn_drain_own(w, cw->blocker);
+	if (state == TXN_DRAIN_DONE)
+		state = txn_drain(w, patience != 0 ? patience : TXN_DRAIN_MS, cw->blocker);
 	if (state != TXN_DRAIN_BLOCKED || patience != 0)
 		return state != TXN_DRAIN_WAITS;
 	store_release(&cw->refuses_release, true);

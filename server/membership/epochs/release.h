@@ -14,6 +14,9 @@
  * Reads go on: nobody changes the keys meanwhile. Where keepers vote they end as well when voters may count on the release. It takes some milliseconds, and RELEASE_MS where another node is slow to take
  * the last changes. A node that is dead releases nothing, and nobody waits for it.
  *
+ * Before a switch (topology_is_switch), every node releases, and the primary is the last. Each node first finishes the transactions
+ * of its own clients, and holds new ones back (txn_drain_own). So no guard or receipt of the old ring is in use afterwards.
+ *
  * The next owner may hear of the topology first. It takes it when the owners before have told that they have it, which they do as
  * soon as that is so. If it has made the topology itself, it sends it to them first. Where nodes exchange keys, each would wait for
  * the other: they take it at once.

@@ -16,6 +16,7 @@
 #include "server/core/server.h"
 #include "server/keeper/etcd.h"
 #include "server/keeper/keeper.h"
+#include "server/membership/changes/switch.h"
 #include "server/membership/epochs/publish.h"
 #include "server/membership/epochs/release.h"
 #include "server/membership/impl.h"
@@ -248,10 +249,9 @@ votes_ask_for_job(struct membership_thread *t, struct slice body)
 		return;
 	}
 	returns = slice_take_prefix(&body, "return ");
-	if (topology_decode(&goal, body) == TOPOLOGY_OK) {
+	if (topology_decode(&goal, body) == TOPOLOGY_OK && switch_allows(t, goal))
 		(void)tell_list(t, KEEPER_JOB, goal, returns);
-		topology_free(&goal);
-	}
+	topology_free(&goal);
 }
 
 void
@@ -273,7 +273,7 @@ tell_whole(struct membership_thread *t)
 	struct keeper_message *m;
 
 	if (!job_board_runs(&t->cluster->job) || !settle_has_caught_up(t) ||
-	    room_stops_job(t->cluster))
+	    room_stops_job(t->cluster) || switch_stops_job(t))
 		return;
 	m = begin(t, KEEPER_WHOLE);
 	m->epoch = topology_epoch(t->cluster->topology);

@@ -54,8 +54,7 @@ admit_socket(const struct membership_thread *t, int fd)
 
 /* ---------------------------------------------------------------- the decision */
 
-/* The version of frames that the other end accepts. */
-static uint32_t
+uint32_t
 accepted_version(const struct handshake *h, const struct hello *theirs)
 {
 	if (h->asks)

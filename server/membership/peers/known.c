@@ -199,6 +199,14 @@ known_is_older(const struct known *k, uint64_t node_id, uint32_t version)
 }
 
 bool
+known_accepts(const struct known *k, uint64_t node_id, uint32_t version)
+{
+	const struct known_node *node = node_find(k, node_id);
+
+	return node != NULL && node->accepted >= version;
+}
+
+bool
 known_speaks(const struct known *k, uint64_t node_id, uint32_t version)
 {
 	const struct known_node *node = node_find(k, node_id);
@@ -421,6 +429,7 @@ known_outcome(struct known *k, uint64_t node_id, const struct session *s, unsign
 		node->release = compat_is_signed(s->handshake.theirs.incarnation)
 		    ? KNOWN_NEW_RELEASE
 		    : KNOWN_OLD_RELEASE;
+		node->accepted = accepted_version(&s->handshake, &s->handshake.theirs);
 		node->lacks_identity = s->handshake.lacks_identity;
 		node->has_keeper = s->handshake.peer_has_keeper;
 		tell_link(k, node);

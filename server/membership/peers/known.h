@@ -36,6 +36,7 @@ struct known_node {
 	uint8_t outcome;     /* of the last attempt: enum refusal, or one of those above */
 	uint8_t release;     /* enum known_release */
 	uint32_t version;  /* of the frames that it knew when it last proved itself; 0 = not yet */
+	uint32_t accepted; /* its accepted_version when it was last admitted, which can be higher */
 	uint32_t replaced; /* so many times since this process started */
 	uint64_t replaced_at; /* the last time, as monotonic_ms */
 	uint64_t epoch;       /* the highest that the node has told of its topology */
@@ -100,6 +101,9 @@ bool known_is_older(const struct known *k, uint64_t node_id, uint32_t version);
 
 /* Whether it knew them. */
 bool known_speaks(const struct known *k, uint64_t node_id, uint32_t version);
+
+/* Whether the node accepted frames of VERSION, which may exceed FRAME_VERSION_MAX, when it was last admitted. */
+bool known_accepts(const struct known *k, uint64_t node_id, uint32_t version);
 
 /* Whether the node runs with automatic failover. Unlike its version, this does not depend on this node. */
 bool known_has_keeper(const struct known *k, uint64_t node_id);

@@ -75,4 +75,7 @@ void session_free(struct session *s, bool close_socket);
  * session. */
 enum refusal session_judge(void *context, const struct hello *theirs);
 
+/* In admit.c: the version of frames that the other end, which has said THEIRS, accepts. */
+uint32_t accepted_version(const struct handshake *h, const struct hello *theirs);
+
 #endif

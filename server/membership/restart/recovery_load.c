@@ -23,7 +23,7 @@ is_ours(const struct cluster *cl, const struct saved *saved)
 
 	return saved->node == cl->node_id &&
 	    topology_find_id(saved->topology, cl->node_id, &self) &&
-	    topology_same_kind(saved->topology, cl->topology) &&
+	    vet_ring_fits(cl->server->settings, saved->topology, cl->topology) &&
 	    slice_equal(topology_options(saved->topology)->cluster,
 		topology_options(cl->topology)->cluster);
 }

@@ -29,6 +29,8 @@
 	"start it without --join and with only itself in --peers, and then the other nodes with "  \
 	"--join. If the cluster already has its items, empty the directory"
 
+#define HOW_TO_SHARD "To shard the cluster, run ringctl placement sharded while all nodes are up"
+
 #define ANSWER_MS 1000u
 
 struct start {
@@ -51,11 +53,14 @@ lacks_option(const struct settings *s, const struct topology *t)
 static bool
 has_placement(const struct settings *s, const struct topology *t, char *error)
 {
-	return s->sidecar || topology_is_single(t) == (s->placement == PLACEMENT_SINGLE) ||
-	    fail(error,
-		"the cluster was bootstrapped with --placement=%s, and that cannot be changed; give "
-		"this node the same --profile and --placement as the other nodes",
-		topology_is_single(t) ? "single" : "sharded");
+	if (s->sidecar || topology_is_single(t) == (s->placement == PLACEMENT_SINGLE) ||
+	    ring_kind_follows_single(topology_options(t)->kind))
+		return true;
+	return fail(error,
+	    "the cluster was bootstrapped with --placement=%s; give this node the same --profile "
+	    "and --placement as the other nodes%s",
+	    topology_is_single(t) ? "single" : "sharded",
+	    topology_is_single(t) ? ". " HOW_TO_SHARD : "");
 }
 
 static bool
@@ -71,7 +76,7 @@ keeps_slots(
     const struct settings *s, const struct topology *own, const struct topology *t, char *error)
 {
 	return s->sidecar || s->peers == NULL || topology_count(t) == 1 ||
-	    has_slots(own) == has_slots(t) ||
+	    has_slots(own) == has_slots(t) || topology_is_switch(own, t) ||
 	    fail(error,
 		"the cluster was bootstrapped with the ring %s; restore --ring and --profile. To start "
 		"a new cluster instead, stop all nodes and empty their state directories",
@@ -103,6 +108,17 @@ name_moved(const struct settings *s, char path[PATH_MAX])
 	return path;
 }
 
+bool
+vet_ring_fits(const struct settings *s, const struct topology *saved, const struct topology *given)
+{
+	if (topology_may_follow(given, saved))
+		return true;
+	/* The files are from before a switch, which the node may have missed. A cache whose --peers
+	 * has another ring starts anew instead, as after any such edit. */
+	return topology_is_switch(saved, given) && topology_count(saved) > 1 &&
+	    (topology_is_durable(saved) || s->peers == NULL);
+}
+
 static bool
 is_same_ring(struct start *s, const char *directory, const struct topology *saved)
 {
@@ -112,11 +128,12 @@ is_same_ring(struct start *s, const char *directory, const struct topology *save
 		return fail(s->error,
 		    "%s belongs to the cluster %.*s; restore --cluster-id, " OWN_DIRECTORY,
 		    directory, (int)options->cluster.len, options->cluster.ptr);
-	if (!topology_same_kind(saved, s->given))
+	if (!vet_ring_fits(s->settings, saved, s->given))
 		return fail(s->error,
 		    "%s was written with the ring %s, and another ring would misplace its items; "
-		    "restore --ring, --hash-tags, --placement and --profile",
-		    directory, ring_kind_name(options->kind));
+		    "restore --ring, --hash-tags, --placement and --profile%s",
+		    directory, ring_kind_name(options->kind),
+		    topology_is_single(saved) ? ". " HOW_TO_SHARD : "");
 	return true;
 }
 
@@ -407,13 +424,12 @@ vet_start(struct cluster *cl, const struct settings *s, struct journal *journal,
 
 	if (s->sidecar)
 		return true;
-	if (!has_placement(s, cl->topology, error))
-		return false;
 	if (lacks_option(s, cl->topology))
 		return fail(error, LACKS_OPTION);
 	/* The journal itself stops a node that has lost the option, so a cache need not look. */
 	good = check_journal(&start, cl,
 	    s->durable || s->given[SETTING_durable] || profile_is_strict() ? journal : NULL);
+	good = good && (has_durable_note(&start) || has_placement(s, cl->topology, error));
 	if (good && state_dir != NULL)
 		state_dir_visit(state_dir, check_votes, &start);
 	good = good && start.votes_fit && check_peers(&start, cl);
@@ -449,9 +465,30 @@ vet_ring(struct membership_thread *t, const struct topology *theirs)
 		return true;
 	(void)fail(error,
 	    "the running nodes have the ring %s, or other --ring-points; restore --ring, --ring-points, "
-	    "--hash-tags, --placement and --profile. To change them, stop all nodes first",
-	    ring_kind_name(topology_kind(theirs)));
+	    "--hash-tags, --placement and --profile. %s",
+	    ring_kind_name(topology_kind(theirs)),
+	    topology_is_single(theirs) ? HOW_TO_SHARD : "To change them, stop all nodes first");
 	return vet_refuse(t, error);
+}
+
+/* The cluster's placement wins over the option. */
+static void
+report_placement(struct membership_thread *t, const struct topology *top)
+{
+	const struct settings *s = t->cluster->server->settings;
+
+	if (s->sidecar || t->join.has_reported_placement ||
+	    topology_is_single(top) == (s->placement == PLACEMENT_SINGLE))
+		return;
+	t->join.has_reported_placement = true;
+	if (topology_is_single(top))
+		log_warn("--placement is sharded, but the cluster has a single primary, and this "
+			 "node follows the cluster. " HOW_TO_SHARD);
+	else
+		log_warn("--placement is single, but the cluster is sharded, and this node follows "
+			 "the cluster. Add %s to its configuration; no restart is needed",
+		    has_slots(top) ? "--placement=sharded --ring=slots"
+				   : "--placement=sharded --hash-tags");
 }
 
 bool
@@ -461,14 +498,16 @@ vet_topology(struct membership_thread *t, const struct topology *top)
 	char error[SETTINGS_ERROR_MAX] = LACKS_OPTION;
 
 	if (strict_holds_back(t) && topology_epoch(t->cluster->topology) == 1 &&
-	    !topology_same_kind(t->cluster->topology, top))
+	    !topology_may_follow(t->cluster->topology, top))
 		return vet_ring(t, top);
 	/* A node that has followed a change is a member, and no stranger's topology may stop it. */
 	if ((topology_epoch(t->cluster->topology) > 1 ||
 		(has_placement(server->settings, top, error) &&
 		    keeps_slots(server->settings, t->cluster->topology, top, error))) &&
-	    !lacks_option(server->settings, top))
+	    !lacks_option(server->settings, top)) {
+		report_placement(t, t->cluster->topology);
 		return true;
+	}
 	return vet_refuse(t, error);
 }
 

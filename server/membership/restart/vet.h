@@ -1,5 +1,6 @@
 /* server/membership/restart/vet.h: refuses a start or a join that would break the promise of --durable,
- * or that has another --placement than the cluster, or disagrees with it on the ring.
+ * or that disagrees with the cluster on the ring. A cluster that was sharded while it ran wins over
+ * --placement=single, and a durable node's saved placement wins over either option.
  *
  * The checks run before the keeper starts and the journal is loaded, so a refusal changes no file,
  * and no peer learns a vote or a flush from the wrong directory.
@@ -25,6 +26,11 @@ bool vet_can_vote(const struct settings *s, const struct topology *t, char *erro
 /* Whether a node must start with the topology SAVED in its journal, whatever --peers says. COMPLETE
  * is the result of logged_was_complete. */
 bool vet_is_binding(const struct settings *s, const struct topology *saved, bool complete);
+
+/* Whether files with the topology SAVED suit a node that starts with the topology GIVEN. Either may
+ * be from before a switch (topology_is_switch). */
+bool vet_ring_fits(
+    const struct settings *s, const struct topology *saved, const struct topology *given);
 
 /* Whether this node may adopt TOP. If not, the server begins to exit: a node without files learns
  * only from its peers that it lacks --durable, or has another placement or ring. For the

@@ -108,6 +108,7 @@ attached_link_up(struct link *l)
 	(void)add_relaxed(&state_of(l)->old_links, link_version(l) < FRAME_VERSION_0_4);
 	(void)add_relaxed(
 	    &link_worker(l)->server->old_dependents, link_version(l) < FRAME_VERSION_0_5);
+	(void)add_relaxed(&state_of(l)->links_before_0_6, link_version(l) < FRAME_VERSION_0_6);
 	(void)add_relaxed(&state_of(l)->count, link_is_first(l));
 	link_attachment(l)->secret_drops = load_relaxed(&state_of(l)->secret_drops);
 	report_status(l);
@@ -120,6 +121,7 @@ attached_link_closed(struct link *l)
 	(void)sub_relaxed(&state_of(l)->old_links, link_version(l) < FRAME_VERSION_0_4);
 	(void)sub_relaxed(
 	    &link_worker(l)->server->old_dependents, link_version(l) < FRAME_VERSION_0_5);
+	(void)sub_relaxed(&state_of(l)->links_before_0_6, link_version(l) < FRAME_VERSION_0_6);
 	(void)sub_relaxed(&state_of(l)->count, link_is_first(l));
 	agents_link_closed(l);
 }

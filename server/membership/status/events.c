@@ -81,6 +81,8 @@ describe_change(char text[EVENT_CHANGE_MAX], const struct topology *from, const 
 		if (!topology_find_id(to, topology_node(from, i)->id, &other))
 			add_clause(text, "remove node %.*s", (int)name.len, name.ptr);
 	}
+	if (topology_is_switch(from, to))
+		add_clause(text, "shard the keys on the ring %s", ring_kind_name(is->kind));
 	if (was->replicas != is->replicas)
 		add_clause(text, "change replicas from %u to %u", was->replicas, is->replicas);
 	if (was->points != is->points)

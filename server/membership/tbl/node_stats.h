@@ -80,6 +80,9 @@ NODE_STAT(ready, GAUGE, "number", health_passes_probe(server, health.state),
     "1 if the node is ready, as /readyz reports it, otherwise 0")
 NODE_STAT(relayed_peers, GAUGE, "nodes", cluster_relayed_peers(server->cluster),
     "peers that the node reaches only through a third node (partial partition)")
+NODE_STAT(older_sidecar_links, GAUGE, "links",
+    load_relaxed(&server->cluster->sidecars.links_before_0_6),
+    "connections from sidecars that run a release before 0.6.0")
 NODE_STAT(max_connections, GAUGE, "connections", load_relaxed(&server->settings->conn_limit),
     "maximum client connections (-c)")
 NODE_STAT(ssl_cert_ends, GAUGE, "seconds", certificate_expiry(server),

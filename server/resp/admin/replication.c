@@ -38,10 +38,11 @@ lists_replica_port(const struct conn *c)
 static unsigned
 connected_replicas(const struct conn *c)
 {
+	const struct cluster_worker *cw = c->worker->cluster;
+
 	if (resp_is_cluster_client(c))
 		return lists_replica_port(c);
-	return c->worker->server->settings->placement == PLACEMENT_SINGLE ? real_replicas(c->worker)
-									  : 0;
+	return cw != NULL && topology_is_single(cw->topology) ? real_replicas(c->worker) : 0;
 }
 
 static int
