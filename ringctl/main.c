@@ -288,14 +288,14 @@ add_keep_rule(struct options *o, const char *text)
 	o->texts[OPTION_KEEP] = rules;
 }
 
-static void
-add_alias(struct options *o, const char *text)
+/* For an option that may be repeated: appends TEXT to LIST, and returns all of it. */
+static const char *
+add_to_list(struct buffer *list, const char *text)
 {
-	static struct buffer names;
-
-	buffer_printf(&names, "%s,%c", text, '\0');
-	o->texts[OPTION_ALIAS] = allocated(names.failed ? NULL : names.data);
-	names.len--;
+	buffer_printf(list, "%s,%c", text, '\0');
+	(void)allocated(list->failed ? NULL : list->data);
+	list->len--;
+	return list->data;
 }
 
 static void
@@ -320,6 +320,7 @@ static void
 parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **argv)
 {
 	static const char POOL_LETTERS[] = POOL_OPTIONS;
+	static struct buffer aliases, groups;
 	struct long_options longs = {0};
 	char shorts[2 * OPTION_LETTERS + 1] = "";
 	size_t n = 0;
@@ -346,7 +347,9 @@ parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **ar
 		if (letter == OPTION_KEEP)
 			add_keep_rule(o, optarg);
 		else if (letter == OPTION_ALIAS)
-			add_alias(o, optarg);
+			o->texts[letter] = add_to_list(&aliases, optarg);
+		else if (letter == OPTION_GROUP)
+			o->texts[letter] = add_to_list(&groups, optarg);
 		else if (letter > OPTION_LAST_LETTER)
 			o->texts[letter] = optarg != NULL ? optarg : "";
 		else if (letter == 'x')

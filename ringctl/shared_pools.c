@@ -152,6 +152,18 @@ shared_pools_check_replay(const struct options *o)
 }
 
 void
+shared_pools_check_ring(const struct options *o)
+{
+	const char *pool = json_string_value(find_pool(o, SHARE_DELETES));
+
+	if (pool != NULL)
+		die(STATUS_REFUSED,
+		    "nothing was changed: pool %s is shared with other regions, which must all have the "
+		    "same ring. To stop sharing, run ringctl pools set %s --share=no in each region",
+		    pool, pool);
+}
+
+void
 shared_pools_check_manual(const struct options *o)
 {
 	json_t *pool = o->force ? NULL : find_pool(o, SHARE_DELETES);

@@ -30,6 +30,9 @@ _Noreturn void shared_pools_end_load(struct slice pool);
  * pool has share=values, unless --force is given. */
 void shared_pools_check_replay(const struct options *o);
 
+/* For a change of the ring, which all regions must have in common. Dies if a pool is shared. */
+void shared_pools_check_ring(const struct options *o);
+
 /* For a change that ends automatic failover. Dies if a pool is shared, unless --force is given. */
 void shared_pools_check_manual(const struct options *o);
 

@@ -477,6 +477,12 @@ compare_marks(const struct options *o, const struct arguments *a)
 	return marks;
 }
 
+static struct topology *
+list_of_words(const struct topology *now, const void *arguments)
+{
+	return next_list(now, arguments);
+}
+
 json_t *
 change_nodes(const struct options *o, const struct arguments *a, enum status *status)
 {
@@ -501,7 +507,7 @@ change_nodes(const struct options *o, const struct arguments *a, enum status *st
 	}
 	if (compare_marks(o, a) == MARKS_ALONE)
 		return give_changed(o, a, status);
-	result = change_by_job(o, a, status);
+	result = change_by_job(o, list_of_words, a, status);
 	if (o->dry_run || o->no_wait || *status != STATUS_OK || compare_marks(o, a) == MARKS_SAME)
 		return result;
 	json_decref(result);

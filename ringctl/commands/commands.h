@@ -152,8 +152,15 @@ bool cluster_votes(const struct topology *t, json_t *stats);
 /* Returns T as a list of EPOCH in which all nodes own keys: marks are no part of a job's goal. */
 struct topology *without_marks(const struct topology *t, uint64_t epoch);
 
-/* Has the voters change the list as A says, and waits until that is done. */
-json_t *change_by_job(const struct options *o, const struct arguments *a, enum status *status);
+/* Returns `stats cluster` of a node that has the latest list, which is *NOW. */
+json_t *client_cluster_latest(const struct options *o, struct topology **now);
+
+/* Returns the list that REQUEST asks for of a cluster that has NOW, or is about to. */
+typedef struct topology *list_maker(const struct topology *now, const void *request);
+
+/* Has the voters change the list to that of MAKE, and waits until that is done. */
+json_t *change_by_job(
+    const struct options *o, list_maker *make, const void *request, enum status *status);
 
 /* Returns the topology with which the running job ends, or NULL if no job is running. */
 struct topology *job_goal(json_t *stats);
@@ -181,6 +188,9 @@ enum grouping { GROUPING_ON, GROUPING_OFF, GROUPING_DISCARD };
 /* Changes the DATABASES, a bit mask, and replaces *T by the resulting topology. Dies on failure. */
 void change_grouping(
     const struct options *o, struct topology **t, uint32_t databases, enum grouping goal);
+
+/* Returns the primary and replicas of each of the DATABASES, as print_databases shows them. */
+json_t *databases_describe(const struct topology *t, uint32_t databases);
 
 /* ---------------------------------------------------------------- config.c */
 

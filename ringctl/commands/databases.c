@@ -284,7 +284,8 @@ parse_database(const struct arguments *a)
 		    KEY_LOW_DATABASES - 1);
 	if (db == 0)
 		die(STATUS_USAGE,
-		    "database 0 cannot be grouped, because memcached clients share it; use 1 to %u",
+		    "database 0 cannot be grouped or ungrouped, because memcached clients share it; use 1 to %u. "
+		    "Only ringctl placement sharded --group=0 can group it",
 		    KEY_LOW_DATABASES - 1);
 	return db;
 }
@@ -321,13 +322,24 @@ describe(const struct topology *t, unsigned db)
 }
 
 json_t *
+databases_describe(const struct topology *t, uint32_t databases)
+{
+	json_t *list = json_array();
+
+	for (unsigned db = 0; db < KEY_LOW_DATABASES; db++)
+		if (databases >> db & 1)
+			(void)json_array_append_new(list, describe(t, db));
+	return list;
+}
+
+json_t *
 run_databases(const struct options *o, const struct arguments *a, enum status *status)
 {
 	uint32_t databases = a->count > 0 ? 1u << parse_database(a) : 0;
 	const enum grouping goal =
 	    a->count > 0 && strcmp(a->words[0], "group") == 0 ? GROUPING_ON : GROUPING_OFF;
 	struct topology *t;
-	json_t *stats = client_cluster_if_any(o, &t), *list, *result;
+	json_t *stats = client_cluster_if_any(o, &t), *result;
 
 	(void)status;
 	if (stats == NULL)
@@ -346,11 +358,8 @@ run_databases(const struct options *o, const struct arguments *a, enum status *s
 	} else {
 		databases = topology_special_databases(t);
 	}
-	list = json_array();
-	for (unsigned db = 0; db < KEY_LOW_DATABASES; db++)
-		if (databases >> db & 1)
-			(void)json_array_append_new(list, describe(t, db));
-	result = json_pack("{s:I, s:o}", "epoch", (json_int_t)topology_epoch(t), "databases", list);
+	result = json_pack("{s:I, s:o}", "epoch", (json_int_t)topology_epoch(t), "databases",
+	    databases_describe(t, databases));
 	json_decref(stats);
 	topology_free(&t);
 	return result;

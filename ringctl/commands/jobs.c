@@ -54,9 +54,8 @@ job_goal(json_t *stats)
 	return goal;
 }
 
-/* Returns `stats cluster` of a node that has the latest list, which is *NOW. */
-static json_t *
-ask_latest(const struct options *o, struct topology **now)
+json_t *
+client_cluster_latest(const struct options *o, struct topology **now)
 {
 	json_t *stats = client_cluster(o, now), *latest;
 	uint64_t epoch = topology_epoch(*now);
@@ -160,17 +159,17 @@ struct wish {
 	unsigned long long job;
 };
 
-/* The words A change the goal of a job that runs already; NULL: the list stays as it is. */
+/* MAKE changes the goal of a job that runs already; NULL: the list stays as it is. */
 static struct wish
-make_wish(const struct options *o, const struct arguments *a)
+make_wish(const struct options *o, list_maker *make, const void *request)
 {
 	struct wish w = {0};
 	struct topology *next;
 
-	w.stats = ask_latest(o, &w.now);
+	w.stats = client_cluster_latest(o, &w.now);
 	(void)job_runs(w.stats, &w.job);
 	w.running = job_goal(w.stats);
-	next = a != NULL ? next_list(w.running != NULL ? w.running : w.now, a) : NULL;
+	next = make != NULL ? make(w.running != NULL ? w.running : w.now, request) : NULL;
 	durability_check_change(o, w.now, next != NULL ? next : w.now);
 	w.goal = without_marks(next != NULL ? next : w.now, topology_epoch(w.now) + 1);
 	topology_free(&next);
@@ -345,10 +344,10 @@ await_job(const struct options *o, const struct wish *w, unsigned long long id,
 }
 
 json_t *
-change_by_job(const struct options *o, const struct arguments *a, enum status *status)
+change_by_job(const struct options *o, list_maker *make, const void *request, enum status *status)
 {
 	for (unsigned tries = 0; tries < TRIES; tries++) {
-		struct wish w = make_wish(o, a);
+		struct wish w = make_wish(o, make, request);
 		const struct topology *present = w.running != NULL ? w.running : w.now;
 		struct topology *plain = without_marks(present, topology_epoch(w.goal));
 		bool same = topology_digest(plain) == topology_digest(w.goal), begun;
@@ -407,7 +406,7 @@ run_rebalance(const struct options *o, const struct arguments *a, enum status *s
 	need_operator(o, "rebalance");
 	for (unsigned tries = 0; tries < TRIES; tries++) {
 		const struct plan nothing = {0};
-		struct wish w = make_wish(o, NULL);
+		struct wish w = make_wish(o, NULL, NULL);
 		unsigned long long id = w.job;
 		json_t *result = NULL;
 		int n;
@@ -441,7 +440,7 @@ json_t *
 run_jobs(const struct options *o, const struct arguments *a, enum status *status)
 {
 	struct topology *now, *goal;
-	json_t *stats = ask_latest(o, &now), *job, *troubles;
+	json_t *stats = client_cluster_latest(o, &now), *job, *troubles;
 	struct sample before, after;
 	unsigned long long id;
 
@@ -459,7 +458,7 @@ run_jobs(const struct options *o, const struct arguments *a, enum status *status
 	json_decref(stats);
 	topology_free(&now);
 	rest(SAMPLE_MS);
-	stats = ask_latest(o, &now);
+	stats = client_cluster_latest(o, &now);
 	after = take_sample(stats, now, goal);
 	job = progress(&before, &after);
 	troubles = health_troubles(o, now, stats, true);
@@ -516,7 +515,7 @@ run_cancel(const struct options *o, const struct arguments *a, enum status *stat
 	need_operator(o, "cancel");
 	for (unsigned tries = 0; tries < TRIES; tries++) {
 		struct topology *now;
-		json_t *stats = ask_latest(o, &now);
+		json_t *stats = client_cluster_latest(o, &now);
 		bool runs = job_runs(stats, &id);
 		json_t *result = NULL;
 

@@ -62,6 +62,8 @@ COMMAND(nodes,     "nodes",  "set LIST",                0, 999, "change the memb
 COMMAND(scale,     "scale",  "N",                       1, 1, "keep the nodes NAME-0 to NAME-(N-1) of a StatefulSet, and remove the higher ones")
 COMMAND(joined,    "joined", "NAME...",                 1, 999, "wait until these new nodes have their keys, even if other nodes are down")
 COMMAND(replicas,  "replicas", "N",                      1, 1, "set the number of replicas per item, in addition to the primary")
+COMMAND(placement, "placement", "",                     0, 1, "show whether all keys have one primary, or are sharded")
+COMMAND(placement, "placement", "sharded",              0, 1, "spread the keys of a single primary over all nodes, while clients keep running")
 COMMAND(rebalance, "rebalance", "",                     0, 0, "fail back all drained nodes")
 COMMAND(jobs,      "jobs",   "",                        0, 0, "show the progress of the current membership change, or the last result")
 COMMAND(cancel,    "cancel", "[JOB]",                   0, 1, "cancel the membership change; completed steps are not undone")
