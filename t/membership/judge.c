@@ -342,6 +342,7 @@ judge_step(struct judge *j, uint64_t limit)
 	j->changed = false;
 	judge_queues_step(j);
 	judge_list_step(j);
+	judge_switch_step(j);
 	if (a->replied || a->now >= j->due)
 		judge_clients_run(j);
 }
@@ -362,6 +363,7 @@ judge_begin(struct judge *j, struct whole *a)
 {
 	const char *trace = getenv("TRACE");
 	unsigned salt = (unsigned)random_below(&a->r, 100000);
+	enum ring_kind kind = topology_kind(a->nodes[0].cluster->topology);
 	uint32_t traced;
 
 	*j = (struct judge){
@@ -373,10 +375,12 @@ judge_begin(struct judge *j, struct whole *a)
 	a->context = j;
 	a->keys = j->keys;
 	a->key_count = a->options.queues || a->options.large_list ? 0 : JUDGE_KEYS;
+	judge_switch_begin(j);
+	if (a->options.switches)
+		kind = j->sharding.kind | j->sharding.grouped * RING_GROUPED;
 	for (unsigned key = 0; key < JUDGE_KEYS; key++) {
 		(void)snprintf(j->keys[key], sizeof(j->keys[key]), "k%u.%u", key, salt);
-		j->points[key] = ring_hash_key(
-		    topology_kind(a->nodes[0].cluster->topology), slice_of_string(j->keys[key]));
+		j->points[key] = ring_hash_key(kind, slice_of_string(j->keys[key]));
 	}
 }
 

@@ -12,6 +12,7 @@
 #include "t/membership/judge_history.h"
 #include "t/membership/judge_list.h"
 #include "t/membership/judge_queues.h"
+#include "t/membership/judge_switch.h"
 
 /* Sets of keys, a bit each. */
 #define JUDGE_ALL      0xffffffu
@@ -106,6 +107,7 @@ struct judge {
 	struct random_state pipeline_random;
 	struct judge_queues queues;
 	struct judge_list list;
+	struct judge_switch sharding;
 	uint64_t due, stamp;
 	uint64_t calm_epoch; /* at the end of the last judge_await_calm */
 	unsigned large;      /* the percentage of values that are large */

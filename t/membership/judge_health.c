@@ -262,7 +262,7 @@ judge_await_calm(struct judge *j)
 {
 	uint64_t end = j->all->now + FAIL_BACK;
 
-	while (!is_calm(j->all)) {
+	while (!is_calm(j->all) || judge_switch_is_pending(j)) {
 		if (j->all->now >= end)
 			judge_fail(j, JUDGE_KEYS, "unsettled: not all nodes have their keys back");
 		if (j->all->options.durable)

@@ -322,7 +322,7 @@ is_on_replicas(const struct judge *j, unsigned n, const char *key, const char *o
 static bool
 survives_failover(const struct judge *j, unsigned n)
 {
-	if (j->all->options.single)
+	if (j->queues.is_single)
 		return is_on_replicas(j, n, ".0", ".1");
 	return is_on_replicas(j, n, ".0", ".0") || is_on_replicas(j, n, ".1", ".1");
 }
@@ -340,6 +340,7 @@ judge_queues_step(struct judge *j)
 		if (j->nodes[i].epoch <= j->queues.epoch || j->all->nodes[i].phase == WHOLE_DOWN)
 			continue;
 		j->queues.epoch = j->nodes[i].epoch;
+		j->queues.is_single = topology_is_single(j->all->nodes[i].cluster->topology);
 		j->queues.are_void |= j->queues.all[0].id > 0 &&
 		    !topology_is_durable(j->all->nodes[i].cluster->topology);
 	}

@@ -33,6 +33,7 @@ struct judge_queue {
 struct judge_queues {
 	struct judge_queue all[JUDGE_QUEUES + JUDGE_MOVERS];
 	uint64_t epoch; /* the highest that any node has had */
+	bool is_single; /* the placement of that epoch */
 	bool are_void;  /* until the faults are healed; then they begin again */
 };
 

@@ -63,7 +63,8 @@ enum variant {
 	SLOTS,
 	LARGE_LIST,
 	CEILING,
-	PARTIAL
+	PARTIAL,
+	SWITCH
 };
 
 static const struct {
@@ -90,6 +91,7 @@ static const struct {
     [LARGE_LIST] = {"large-list", 0},
     [CEILING] = {"ceiling", 50}, /* of the durable rounds with small memory */
     [PARTIAL] = {"partial", 0},
+    [SWITCH] = {"switch", 0},
 };
 
 /* What the command line asks for. The sets have a bit for each row of their table. */
@@ -169,6 +171,11 @@ play_faults(const struct plan *p, struct round *r)
 	}
 	if (r->all.options.large_list)
 		judge_list_begin(&r->judge);
+	/* The first fault comes before, during or after the switch. */
+	if (r->all.options.switches) {
+		judge_switch_schedule(&r->judge, (unsigned)random_below(&r->all.r, 600));
+		judge_run(&r->judge, random_below(&r->all.r, 1500));
+	}
 	while (count-- > 0 && (f = draw_family(p, r, false)) != NULL) {
 		r->overlap = random_below(&r->all.r, 3) > 0 ? draw_family(p, r, true) : NULL;
 		r->faults = 0;
@@ -249,7 +256,9 @@ run_round(const struct plan *p, uint64_t seed)
 	o = p->scenario != NULL ? p->scenario->options : draw_options(p, &random);
 	/* Few points are quick, and give each round another ring. */
 	o.ring_points = 8 + (unsigned)random_below(&random, 16);
-	o.single |= p->always >> SINGLE & 1;
+	o.switches |= p->always >> SWITCH & 1;
+	o.replicas += o.switches && o.replicas == 0;
+	o.single |= o.switches || (p->always >> SINGLE & 1);
 	o.slots = p->always >> SLOTS & 1;
 	o.directory = directory;
 	o.structures |= p->always >> STRUCTURES & 1;

@@ -41,28 +41,30 @@
 /* The options with which all nodes are started. */
 struct whole_options {
 	unsigned count, replicas, ring_points;
-	bool state_dir;        /* --state-dir */
-	bool memory_file;      /* -e */
-	bool journal;          /* --data-dir --sync=always */
-	bool durable;          /* --durable, with JOURNAL */
-	bool sync_second;      /* --sync=second, with DURABLE */
-	bool turns_off;        /* nodes that start have --no-durable instead */
-	bool slow_resync;      /* a resync takes as long as with many items */
-	bool fast_resync;      /* SLOW_RESYNC is never drawn */
-	bool refuses;          /* --minority=refuse instead of the default */
-	unsigned small_memory; /* the nodes, a bit each, that have -m 1 instead of -m 4 */
-	bool no_eviction;      /* -M */
-	bool ceiling;          /* the nodes have an ample --memory-ceiling; with DURABLE */
-	bool structures;       /* some keys are hashes, and have Redis clients */
-	bool queues;           /* see judge_queues.h; with DURABLE and STRUCTURES */
-	bool large_list;       /* see judge_list.h; with DURABLE and STRUCTURES */
-	size_t backlog;        /* --replication-backlog; 0 = a tiny one */
-	size_t refill_rate;    /* --refill-rate, in bytes a second */
-	bool hot_keys;         /* --hot-keys --hot-keys-rate=1 */
-	bool single;           /* --placement=single */
-	bool slots;            /* --ring=slots, unless SINGLE */
-	bool partial;          /* the links have the latest version, so resyncs can be partial */
-	const char *directory; /* holds the memory files */
+	bool state_dir;         /* --state-dir */
+	bool memory_file;       /* -e */
+	bool journal;           /* --data-dir --sync=always */
+	bool durable;           /* --durable, with JOURNAL */
+	bool sync_second;       /* --sync=second, with DURABLE */
+	bool turns_off;         /* nodes that start have --no-durable instead */
+	bool slow_resync;       /* a resync takes as long as with many items */
+	bool fast_resync;       /* SLOW_RESYNC is never drawn */
+	bool refuses;           /* --minority=refuse instead of the default */
+	unsigned small_memory;  /* the nodes, a bit each, that have -m 1 instead of -m 4 */
+	bool no_eviction;       /* -M */
+	bool ceiling;           /* the nodes have an ample --memory-ceiling; with DURABLE */
+	bool structures;        /* some keys are hashes, and have Redis clients */
+	bool queues;            /* see judge_queues.h; with DURABLE and STRUCTURES */
+	bool large_list;        /* see judge_list.h; with DURABLE and STRUCTURES */
+	size_t backlog;         /* --replication-backlog; 0 = a tiny one */
+	size_t refill_rate;     /* --refill-rate, in bytes a second */
+	bool hot_keys;          /* --hot-keys --hot-keys-rate=1 */
+	bool single;            /* --placement=single */
+	bool slots;             /* --ring=slots, unless SINGLE */
+	bool switches;          /* see judge_switch.h; with SINGLE */
+	unsigned sharded_files; /* the nodes, a bit each, that start with the ring of that switch */
+	bool partial;           /* the links have the latest version, so resyncs can be partial */
+	const char *directory;  /* holds the memory files */
 };
 
 /* A client connection. The caller owns the struct; a zeroed one is not connected. */

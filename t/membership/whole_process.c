@@ -62,7 +62,8 @@ WRAP(enum topology_status, node_list_parse,
 {
 	struct topology_options grouped = *options;
 
-	if (world != NULL && (world->options.queues || world->options.large_list))
+	if (world != NULL && (world->options.queues || world->options.large_list) &&
+	    !world->options.switches)
 		grouped.grouped = 1u << WHOLE_GROUPED_DB;
 	return __real_node_list_parse(t, &grouped, list, problem);
 }
@@ -88,6 +89,7 @@ choose_settings(struct whole_node *n)
 {
 	static char peers[sizeof(PEERS)];
 	const struct whole_options *o = &n->all->options;
+	const bool is_single = o->single && !(o->sharded_files >> n->index & 1);
 	struct settings *s = &n->m.settings;
 
 	(void)snprintf(peers, sizeof(peers), "%.*s", (int)(o->count * PEER_LENGTH - 1), PEERS);
@@ -97,8 +99,9 @@ choose_settings(struct whole_node *n)
 	s->threads = 1;
 	s->hashpower = 8;
 	s->ring_points = o->single ? 0 : o->ring_points;
-	s->ring = o->slots && !o->single ? RING_SLOTS : RING_NATIVE;
-	s->placement = o->single ? PLACEMENT_SINGLE : PLACEMENT_SHARDED;
+	s->ring = o->slots && !is_single ? RING_SLOTS : RING_NATIVE;
+	s->placement = is_single ? PLACEMENT_SINGLE : PLACEMENT_SHARDED;
+	s->hash_tags = o->switches && !is_single;
 	s->replication_backlog = o->backlog != 0 ? o->backlog : BACKLOG;
 	s->memory_limit = n->memory;
 	s->memory_ceiling = n->ceiling;
