@@ -26,6 +26,8 @@ cluster_libcluster_a_SOURCES = \
 	cluster/node_names.c cluster/node_names.h \
 	cluster/object_digest.c cluster/object_digest.h \
 	cluster/ordinal.c cluster/ordinal.h \
+	cluster/pins.c cluster/pins.h \
+	cluster/topology_layout.c \
 	cluster/ranges.c cluster/ranges.h \
 	cluster/ring.c cluster/ring.h \
 	cluster/ring_hash.c \

@@ -186,7 +186,7 @@ changes_waits_skip_nobody(const struct topology *t)
 {
 	unsigned eligible = 0;
 
-	if (topology_options(t)->replicas == 1 && topology_replaced(t) == 0)
+	if (topology_options(t)->replicas == 1 && topology_stand_ins(t) == 0)
 		return true;
 	for (unsigned i = 0; i < topology_count(t); i++)
 		eligible += topology_node(t, i)->eligible && !topology_node(t, i)->witness;

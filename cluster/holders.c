@@ -3,7 +3,9 @@
  * All nodes must find the same holders in the same order, so these depend on nothing but the list:
  *
  *	the next 1 + REPLICAS nodes on the ring, of different zones as long as there are others, replaced or not
+ *	   a pin's node is the first of them, unless the pin is still arriving
  *	  -> for each of these that is replaced the next one that is not, of a zone without such a holder as long as there is one
+ *	  -> for a pin that is not settled, the holder that its next step will need, unless that is replaced
  *
  * So no mark takes a key from a node that lives, and stand-ins come last: they own a key only where nobody else can.
  */
@@ -13,6 +15,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "cluster/pins.h"
 
 #define NONE UINT16_MAX
 
@@ -117,14 +120,47 @@ choose_stand_ins(struct choice *c)
 	choose_next(c, replaced);
 }
 
+/* PIN may be NULL. */
 static void
-choose_all(const struct topology *t, size_t place, uint16_t holders[TOPOLOGY_HOLDERS_MAX])
+choose_regular(struct choice *c, const struct pin *pin)
+{
+	unsigned node;
+
+	if (pin != NULL) {
+		ASSERT(topology_find_id(c->t, pin->node, &node));
+		choose(c, node);
+	}
+	choose_next(c, topology_options(c->t)->replicas + 1 - c->count);
+}
+
+/* The regular holders with and without PIN differ in one node at most. */
+static void
+choose_next_holder(struct choice *c, const struct pin *pin)
+{
+	uint16_t next[TOPOLOGY_HOLDERS_MAX];
+	struct choice then = {.t = c->t, .place = c->place, .holders = next};
+
+	choose_regular(&then, pin->state == PIN_ARRIVING ? pin : NULL);
+	for (unsigned i = 0; i < then.count; i++)
+		if (!has(&c->chosen, next[i]) && !topology_node(c->t, next[i])->replaced) {
+			choose(c, next[i]);
+			return;
+		}
+}
+
+/* PIN is that of PLACE, or NULL. */
+static void
+choose_all(const struct topology *t, size_t place, const struct pin *pin,
+    uint16_t holders[TOPOLOGY_HOLDERS_MAX])
 {
 	struct choice c = {.t = t, .place = place, .holders = holders};
 
-	choose_next(&c, topology_options(t)->replicas + 1);
+	choose_regular(&c, pin != NULL && pin->state != PIN_ARRIVING ? pin : NULL);
 	if (topology_replaced(t) > 0)
 		choose_stand_ins(&c);
+	if (pin != NULL && pin->state != PIN_SETTLED &&
+	    topology_replaced(t) < TOPOLOGY_REPLACED_MAX)
+		choose_next_holder(&c, pin);
 	if (c.count < TOPOLOGY_HOLDERS_MAX)
 		holders[c.count] = NONE;
 }
@@ -135,7 +171,10 @@ bool
 holders_table_new(struct holders_table **table, const struct topology *t)
 {
 	size_t size = ring_size(topology_ring(t));
-	unsigned width = 1 + topology_options(t)->replicas + topology_replaced(t);
+	unsigned width = 1 + topology_options(t)->replicas + topology_stand_ins(t);
+	struct slice pins = topology_options(t)->pins;
+	struct pin pin;
+	bool has_pin = pin_take(&pins, &pin);
 	struct holders_table *all;
 
 	ASSERT(width <= TOPOLOGY_HOLDERS_MAX);
@@ -145,9 +184,12 @@ holders_table_new(struct holders_table **table, const struct topology *t)
 		return false;
 	all->width = width;
 	for (size_t place = 0; place < size; place++) {
+		const uint32_t point = ring_point(topology_ring(t), place);
 		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 
-		choose_all(t, place, holders);
+		while (has_pin && pin.last < point)
+			has_pin = pin_take(&pins, &pin);
+		choose_all(t, place, has_pin && pin.first <= point ? &pin : NULL, holders);
 		memcpy(all->nodes + place * width, holders, width * sizeof(holders[0]));
 	}
 	return true;

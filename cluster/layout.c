@@ -35,24 +35,27 @@ static struct shared_layout *
 shared_new(const struct topology *t)
 {
 	const struct topology_options *o = topology_options(t);
-	const uint32_t head[] = {o->kind, o->points, o->replicas};
+	const uint32_t head[] = {o->kind, o->points, o->replicas, (uint32_t)o->pins.len};
 	enum { NODE_FIELDS = 7 };
-	size_t size = sizeof(head);
+	size_t size = sizeof(head) + o->pins.len;
 	struct shared_layout *s;
 
 	for (unsigned i = 0; i < topology_count(t); i++)
-		size += NODE_FIELDS * sizeof(uint32_t) + topology_node(t, i)->name.len +
-		    topology_node(t, i)->host.len;
+		size += NODE_FIELDS * sizeof(uint32_t) + sizeof(uint64_t) +
+		    topology_node(t, i)->name.len + topology_node(t, i)->host.len;
 	if ((s = calloc(1, sizeof(*s) + size)) == NULL)
 		return NULL;
 	s->users = 1;
 	key_add(s, head, sizeof(head));
+	key_add(s, o->pins.ptr, o->pins.len);
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct topology_node *n = topology_node(t, i);
 		const uint32_t fields[NODE_FIELDS] = {(uint32_t)n->name.len, (uint32_t)n->host.len,
 		    n->port, n->weight, n->zone_index, n->witness, n->replaced};
 
 		key_add(s, fields, sizeof(fields));
+		if (o->pins.len > 0)
+			key_add(s, &n->id, sizeof(n->id));
 		key_add(s, n->name.ptr, n->name.len);
 		key_add(s, n->host.ptr, n->host.len);
 	}

@@ -197,24 +197,42 @@ jump_fill(struct ring *r)
 	}
 }
 
+/* A cut gets the owner of the next vnode, so every walk meets the nodes in the same order. */
+static void
+vnodes_fill(struct ring *r, const struct build *b)
+{
+	const uint32_t rounding = b->options->kind == RING_SLOTS ? SLOT_LOW_BITS : 0;
+	const uint32_t *cuts = b->options->cuts;
+	size_t cut = 0;
+
+	for (size_t i = 0; i <= b->size; i++) {
+		const uint64_t point = i < b->size ? b->points[i] >> 32 | rounding : RING_SPACE;
+		const uint16_t owner = (uint16_t)b->points[i < b->size ? i : 0];
+
+		for (; cut < b->options->cut_count && cuts[cut] < point; cut++)
+			if (r->size == 0 || r->vnodes[r->size - 1].point < cuts[cut])
+				r->vnodes[r->size++] =
+				    (struct vnode){.point = cuts[cut], .owner = owner};
+		if (i < b->size)
+			r->vnodes[r->size++] =
+			    (struct vnode){.point = (uint32_t)point, .owner = owner};
+	}
+}
+
 static enum ring_status
 vnodes_make(struct ring *r, const struct build *b)
 {
-	const uint32_t rounding = b->options->kind == RING_SLOTS ? SLOT_LOW_BITS : 0;
+	const size_t most = b->size + b->options->cut_count;
 	unsigned bits = 1;
 
-	while (UINT64_C(1) << bits < b->size)
+	while (UINT64_C(1) << bits < most)
 		bits++;
 	r->shift = 32 - bits;
-	r->size = b->size;
-	r->vnodes = calloc(r->size + 1, sizeof(r->vnodes[0]));
+	r->vnodes = calloc(most + 1, sizeof(r->vnodes[0]));
 	r->jump = calloc((size_t)1 << bits, sizeof(r->jump[0]));
 	if (r->vnodes == NULL || r->jump == NULL)
 		return RING_NO_MEMORY;
-	for (size_t i = 0; i < r->size; i++) {
-		r->vnodes[i].point = (uint32_t)(b->points[i] >> 32) | rounding;
-		r->vnodes[i].owner = (uint16_t)b->points[i];
-	}
+	vnodes_fill(r, b);
 	heirs_link(r);
 	r->vnodes[r->size] = r->vnodes[0];
 	r->vnodes[r->size].point = UINT32_MAX;

@@ -121,6 +121,10 @@ struct ring_node {
 struct ring_options {
 	enum ring_kind kind;
 	unsigned points; /* points of a node of weight 1, for native and slots; 0 = the default */
+
+	/* Rising points at which a range must end. Each divides a range, and changes no holder. */
+	const uint32_t *cuts;
+	size_t cut_count;
 };
 
 struct ring;

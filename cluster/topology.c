@@ -15,8 +15,8 @@
 #include "base/host_port.h"
 #include "base/key_name.h"
 #include "base/number.h"
-#include "cluster/holders.h"
 #include "cluster/layout.h"
+#include "cluster/pins.h"
 #include "cluster/topology_impl.h"
 
 #define MAGIC   "ringcache-topology 1 "
@@ -296,67 +296,6 @@ parse_nodes(struct topology *t, struct slice list, bool checked)
 	return TOPOLOGY_OK;
 }
 
-static enum topology_status
-ring_error(enum ring_status status)
-{
-	switch (status) {
-	case RING_OK:
-		return TOPOLOGY_OK;
-	case RING_BAD_WEIGHT:
-		return TOPOLOGY_BAD_WEIGHT;
-	case RING_BAD_NAME:
-		return TOPOLOGY_BAD_NAME;
-	case RING_DUPLICATE:
-		return TOPOLOGY_DUPLICATE;
-	case RING_NO_MEMORY:
-		return TOPOLOGY_NO_MEMORY;
-	default:
-		return TOPOLOGY_BAD_RING;
-	}
-}
-
-static enum topology_status
-make_ring(const struct topology *t, struct ring **ring)
-{
-	struct ring_options options = {
-	    .kind = ring_kind_base(t->options.kind), .points = t->options.points};
-	struct ring_node *nodes = calloc(t->count, sizeof(*nodes));
-	enum topology_status status;
-
-	if (nodes == NULL)
-		return TOPOLOGY_NO_MEMORY;
-	for (size_t i = 0; i < t->count; i++)
-		nodes[i] = (struct ring_node){
-		    .name = t->nodes[i].name,
-		    .host = t->nodes[i].host,
-		    .port = t->nodes[i].port,
-		    .weight = t->nodes[i].weight,
-		    .absent = t->nodes[i].witness,
-		};
-	status = ring_error(ring_new(ring, &options, nodes, t->count));
-	free(nodes);
-	return status;
-}
-
-/* Finds the holders of all keys, unless the ring knows them as fast: the owner and the next node. */
-static enum topology_status
-make_holders(const struct topology *t, struct holders_table **holders)
-{
-	if (t->zones == 1 && t->replaced == 0 && t->options.replicas <= 1)
-		return TOPOLOGY_OK;
-	return holders_table_new(holders, t) ? TOPOLOGY_OK : TOPOLOGY_NO_MEMORY;
-}
-
-static enum topology_status
-build_layout(void *topology, struct layout *layout)
-{
-	struct topology *t = topology;
-	enum topology_status status = make_ring(t, &layout->ring);
-
-	t->ring = layout->ring;
-	return status == TOPOLOGY_OK ? make_holders(t, &layout->holders) : status;
-}
-
 /* Appends to the text of T; false where it would be longer than TOPOLOGY_TEXT_MAX allows. */
 static bool __attribute__((format(printf, 2, 3)))
 add_text(struct topology *t, const char *format, ...)
@@ -389,6 +328,21 @@ add_node(struct topology *t, size_t i)
 						  : "");
 }
 
+/* A pin ends with its node. */
+static bool
+add_pins(struct topology *t)
+{
+	struct slice rest = t->options.pins;
+	struct pin pin;
+	unsigned index;
+
+	for (struct slice from = rest; pin_take(&rest, &pin); from = rest)
+		if (topology_find_id(t, pin.node, &index) && !t->nodes[index].witness &&
+		    !add_text(t, "%.*s", (int)(from.len - rest.len), from.ptr))
+			return false;
+	return true;
+}
+
 /* Writes the text of T, whose nodes point into the list that it was made of. Equal topologies have equal texts. False
  * where it is too long. */
 static bool
@@ -405,7 +359,8 @@ write_text(struct topology *t)
 	    add_text(t, "%.*s %s%s", (int)o->cluster.len, o->cluster.ptr, o->durable ? DURABLE : "",
 		ring_kind_name(o->kind)) &&
 	    ((o->grouped | o->paused) == 0 || add_text(t, ":%u:%u", o->grouped, o->paused)) &&
-	    add_text(t, " %u %u ", o->points, o->replicas);
+	    ((o->kept & o->grouped) == 0 || add_text(t, ":%u", o->kept & o->grouped)) &&
+	    add_pins(t) && add_text(t, " %u %u ", o->points, o->replicas);
 	for (size_t i = 0; fits && i < t->count; i++)
 		fits = add_node(t, i);
 	t->digest = XXH3_64bits(t->text + begin, t->text_len - begin);
@@ -421,7 +376,11 @@ check_options(const struct topology_options *o)
 		return TOPOLOGY_BAD_EPOCH;
 	if ((o->grouped | o->paused) >> KEY_LOW_DATABASES != 0 || (o->paused & 1))
 		return TOPOLOGY_BAD_RING;
-	if ((o->grouped & 1) && !(o->kind & RING_HASH_TAGS))
+	if ((o->grouped & 1) && !((o->kept & 1) && (o->kind & RING_HASH_TAGS)))
+		return TOPOLOGY_BAD_RING;
+	if (o->pins.len > 0 &&
+	    !(ring_kind_is_weighted(o->kind) &&
+		pins_are_valid(o->pins, ring_kind_base(o->kind) == RING_SLOTS)))
 		return TOPOLOGY_BAD_RING;
 	return o->replicas > TOPOLOGY_REPLICAS_MAX ? TOPOLOGY_BAD_REPLICAS : TOPOLOGY_OK;
 }
@@ -441,17 +400,26 @@ make_draft(struct topology *t, const struct topology_options *options, struct sl
 }
 
 static bool
+read_masks(struct slice text, struct topology_options *options)
+{
+	return number_parse_u32(cut_at(&text, ':'), &options->grouped) &&
+	    number_parse_u32(cut_at(&text, ':'), &options->paused) &&
+	    (text.len == 0 || number_parse_u32(text, &options->kept));
+}
+
+static bool
 read_ring(struct slice text, struct topology_options *options)
 {
-	struct slice grouped, paused;
+	struct slice masks = text, head = cut_at(&masks, '|'), kind;
 
-	options->durable = slice_take_prefix(&text, DURABLE);
-	options->grouped = options->paused = 0;
-	if (cut_tail(&text, ':', &paused) &&
-	    !(cut_tail(&text, ':', &grouped) && number_parse_u32(grouped, &options->grouped) &&
-		number_parse_u32(paused, &options->paused)))
+	options->pins = slice_of(text.ptr + head.len, text.len - head.len);
+	options->durable = slice_take_prefix(&head, DURABLE);
+	options->grouped = options->paused = options->kept = 0;
+	masks = head;
+	kind = cut_at(&masks, ':');
+	if (kind.len < head.len && !read_masks(masks, options))
 		return false;
-	return ring_kind_find(text, &options->kind);
+	return ring_kind_find(kind, &options->kind);
 }
 
 /* Splits the text of a topology. */
@@ -513,7 +481,7 @@ finish(struct topology **out, struct slice text, uint64_t digest)
 	if (status == TOPOLOGY_OK)
 		status = make_cluster_id(t);
 	if (status == TOPOLOGY_OK)
-		status = layout_hold(&t->layout, t, build_layout, t);
+		status = layout_hold(&t->layout, t, topology_build_layout, t);
 	if (status != TOPOLOGY_OK)
 		return status;
 	t->ring = t->layout->ring;

@@ -19,12 +19,14 @@
  * next nodes of different zones, as long as there are others. The first one does not depend on zones. All nodes without a
  * zone are in one.
  *
+ * A pin (pins.h) gives a range another first holder.
+ *
  * As text (operators write the list, nodes send each other the whole):
  *
  *	list = node {"," node}
  *	node = [name "="] host ":" port ["/" peer-port] ["@" zone] ["*" weight] ["#" id] ["!"] ["+" ["?"]] ["~"]
  *	all  = "ringcache-topology 1 " epoch " " cluster " " ring " " points " " replicas " " list
- *	ring = ["durable/"] kind [":" grouped ":" paused]
+ *	ring = ["durable/"] kind [":" grouped ":" paused [":" kept]] pins
  *
  * The host is a name, an IPv4 address or an IPv6 address in brackets; the id has 16 hexadecimal digits; an exclamation mark
  * stands behind a witness, which votes and is no holder of any key; a plus marks a
@@ -85,10 +87,15 @@ struct topology_options {
 	unsigned points;     /* see struct ring_options */
 	unsigned replicas;   /* copies beside that of the primary */
 
-	/* Bit masks of the Redis databases 1 to 15; see server/membership/changes/regroup.h. Only a
-	 * switch (topology_is_switch) can group database 0, and no release before 0.6.0 reads that. */
+	/* Bit masks of the Redis databases 1 to 15; see server/membership/changes/regroup.h. */
 	uint32_t grouped; /* all keys have one point */
 	uint32_t paused;  /* no key has a primary */
+	/* The part of GROUPED that a switch (topology_is_switch) has grouped with its items. It may have
+	 * database 0. An older release would flush those items, so it must not read such a topology. */
+	uint32_t kept;
+
+	/* See pins.h. A topology drops those whose node is not listed, or is a witness. */
+	struct slice pins;
 
 	bool durable; /* all members run with --durable: see cluster/agreement/durable.h */
 };
@@ -203,11 +210,11 @@ topology_may_follow(const struct topology *from, const struct topology *to)
 	return topology_same_kind(from, to) || topology_is_switch(from, to);
 }
 
-/* Returns the databases that only one of A and B groups. A switch regroups none. */
+/* Returns the databases that only one of A and B groups. A single primary has no groups to change. */
 static inline uint32_t
 topology_regrouped(const struct topology *a, const struct topology *b)
 {
-	if (topology_is_single(a))
+	if (topology_is_single(a) || topology_is_single(b))
 		return 0;
 	return topology_options(a)->grouped ^ topology_options(b)->grouped;
 }
@@ -218,6 +225,19 @@ topology_special_databases(const struct topology *t)
 {
 	return topology_options(t)->grouped | topology_options(t)->paused;
 }
+
+/* Whether only release 0.6.0 and later can read T. */
+static inline bool
+topology_needs_0_6(const struct topology *t)
+{
+	return topology_options(t)->pins.len > 0 || topology_options(t)->kept != 0;
+}
+
+/* Returns how many pins have the node with this id. */
+unsigned topology_pins_of(const struct topology *t, uint64_t id);
+
+/* Returns the most holders that a range has beyond 1 + REPLICAS, while one of them is eligible. */
+unsigned topology_stand_ins(const struct topology *t);
 
 /* Returns how many nodes are marked as replaced. */
 unsigned topology_replaced(const struct topology *t);

@@ -23,6 +23,10 @@ struct topology {
 	char text[TOPOLOGY_TEXT_MAX];
 };
 
+/* The layout_builder of a topology. */
+struct layout;
+enum topology_status topology_build_layout(void *topology, struct layout *layout);
+
 /* Fills in t->reporters, when all other fields are complete. */
 void topology_find_reporters(struct topology *t);
 

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "cluster/holders.h"
+#include "cluster/pins.h"
 #include "cluster/topology_impl.h"
 
 static_assert(offsetof(struct topology, options) == 0, "see topology_options");
@@ -70,6 +71,26 @@ unsigned
 topology_replaced(const struct topology *t)
 {
 	return t->replaced;
+}
+
+unsigned
+topology_stand_ins(const struct topology *t)
+{
+	const unsigned most = t->replaced + pins_are_changing(t->options.pins);
+
+	return most < TOPOLOGY_REPLACED_MAX ? most : TOPOLOGY_REPLACED_MAX;
+}
+
+unsigned
+topology_pins_of(const struct topology *t, uint64_t id)
+{
+	struct slice pins = t->options.pins;
+	unsigned count = 0;
+	struct pin pin;
+
+	while (pin_take(&pins, &pin))
+		count += pin.node == id;
+	return count;
 }
 
 unsigned

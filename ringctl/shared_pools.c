@@ -158,8 +158,8 @@ shared_pools_check_ring(const struct options *o)
 
 	if (pool != NULL)
 		die(STATUS_REFUSED,
-		    "nothing was changed: pool %s is shared with other regions, which must all have the "
-		    "same ring. To stop sharing, run ringctl pools set %s --share=no in each region",
+		    "nothing was changed: pool %s is shared with other regions, so the placement "
+		    "of keys cannot change. To stop sharing, run ringctl pools set %s --share=no in each region",
 		    pool, pool);
 }
 

@@ -15,6 +15,9 @@
 #define RELEASES_PART 2u
 #define PLANS_MAX     8u
 
+/* A switch has two rounds of releases, and clients wait meanwhile. In nanoseconds, whatever the lease. */
+#define SWITCH_RELEASES UINT64_C(600000000)
+
 /* A voter that cannot reach a live node opens ballots that find nothing to propose, and each of
  * them stops the other voters. After FUTILE_MAX in a row, it pauses for FUTILE_TURNS. */
 #define FUTILE_MAX   4u
@@ -279,7 +282,7 @@ releases_later(const struct agreement *a, unsigned index)
 static uint64_t
 time_for_releases(const struct agreement *a)
 {
-	return proposes_switch(a) ? a->options.lease : a->options.lease / RELEASES_PART;
+	return proposes_switch(a) ? SWITCH_RELEASES : a->options.lease / RELEASES_PART;
 }
 
 /* Asks the nodes that lose keys to release them. Returns whether all have. */

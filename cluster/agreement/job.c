@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "cluster/arcs.h"
 #include "cluster/changes.h"
+#include "cluster/pins.h"
 
 /* The next list, and why nodes own nothing by it. */
 struct draft {
@@ -335,13 +337,60 @@ switch_ring(struct draft *d, const struct map *map)
 		d->incarnations[i] = MAP_RETURNS;
 	}
 	d->options.kind = goal->kind;
-	d->options.grouped = goal->grouped;
+	d->options.grouped = d->options.kept = goal->grouped;
 	return count_replaced(d) <= TOPOLOGY_REPLACED_MAX ? JOB_GOES_ON : JOB_WAITS;
+}
+
+static bool
+are_unmarked(const struct topology *t, const uint16_t *holders, unsigned n)
+{
+	for (unsigned i = 0; i < n; i++)
+		if (!topology_node(t, holders[i])->eligible ||
+		    topology_node(t, holders[i])->replaced)
+			return false;
+	return true;
+}
+
+/* Whether D, which has the nodes of MAP, changes only ranges whose holders are all in their places.
+ * A range with a failed holder could otherwise lose its last replica. */
+static bool
+spares_degraded(const struct draft *d, const struct map *map)
+{
+	struct topology *next;
+	bool spares = true;
+
+	if (topology_of_nodes(&next, &d->options, d->nodes, d->count) != TOPOLOGY_OK)
+		return false;
+	for (struct arcs arcs = arcs_of(map->topology, next); spares && arcs_next(&arcs);) {
+		uint16_t before[TOPOLOGY_HOLDERS_MAX], after[TOPOLOGY_HOLDERS_MAX];
+		const unsigned had = topology_copies(map->topology, (uint32_t)arcs.begin, before);
+		const unsigned has = topology_copies(next, (uint32_t)arcs.begin, after);
+
+		if (had != has || memcmp(before, after, has * sizeof(after[0])) != 0)
+			spares = are_unmarked(next, before, had) && are_unmarked(next, after, has);
+	}
+	topology_free(&next);
+	return spares;
+}
+
+/* The step after the nodes are those of the goal. PINS gets the text that D then refers to. */
+static enum job_step
+place_keys(struct draft *d, const struct map *map, struct buffer *pins)
+{
+	if (job_will_switch(map))
+		return switch_ring(d, map);
+	pins_step(d->options.pins, topology_options(map->job.goal)->pins, pins);
+	if (pins->failed)
+		return JOB_WAITS;
+	if (slice_equal(buffer_bytes(pins), d->options.pins))
+		return JOB_ENDS;
+	d->options.pins = buffer_bytes(pins);
+	return spares_degraded(d, map) ? JOB_GOES_ON : JOB_WAITS;
 }
 
 /* More copies are made first, and given up last. */
 static enum job_step
-find_step(struct draft *d, const struct map *map)
+find_step(struct draft *d, const struct map *map, struct buffer *pins)
 {
 	const struct topology *goal = map->job.goal;
 	unsigned copies = topology_options(goal)->replicas;
@@ -362,27 +411,26 @@ find_step(struct draft *d, const struct map *map)
 		return JOB_GOES_ON;
 	if (left || !has_nodes_of(map->topology, goal))
 		return JOB_WAITS;
-	if (set_copies(d, copies))
-		return JOB_GOES_ON;
-	return job_will_switch(map) ? switch_ring(d, map) : JOB_ENDS;
+	return set_copies(d, copies) ? JOB_GOES_ON : place_keys(d, map, pins);
 }
 
 enum job_step
 job_next(const struct map *map, struct topology **next, struct map *form)
 {
+	struct buffer pins = {0};
 	enum job_step step;
 	struct draft d;
 
 	ASSERT(map->job.state == MAP_JOB_RUNS);
 	begin_draft(&d, map);
-	step = find_step(&d, map);
+	step = find_step(&d, map, &pins);
 	if (step == JOB_GOES_ON && !keeps_owners(&d, map))
 		step = JOB_WAITS;
-	if (next == NULL || step == JOB_WAITS)
-		return step;
-	finish_draft(&d, next, form);
-	if (step == JOB_ENDS)
+	if (next != NULL && step != JOB_WAITS)
+		finish_draft(&d, next, form);
+	if (next != NULL && step == JOB_ENDS)
 		form->job = (struct map_job){.id = map->job.id, .state = MAP_JOB_DONE};
+	buffer_fini(&pins);
 	return step;
 }
 
@@ -431,6 +479,7 @@ job_next_unvoted(struct topology *now, struct topology *goal, const struct map_s
     struct topology **next)
 {
 	struct map map = {.topology = now, .job = {.state = MAP_JOB_RUNS, .goal = goal}};
+	struct buffer pins = {0};
 	enum job_step step;
 	struct draft d;
 
@@ -438,13 +487,15 @@ job_next_unvoted(struct topology *now, struct topology *goal, const struct map_s
 	for (unsigned i = 0; i < topology_count(now); i++)
 		map.incarnations[i] = reason_of(topology_node(now, i), goal, moving);
 	begin_draft(&d, &map);
-	step = let_in(&d) ? JOB_GOES_ON : find_step(&d, &map);
-	if (step != JOB_GOES_ON)
-		return step;
-	mark_moving(&d);
-	if (keeps_owners(&d, &map))
-		finish_draft(&d, next, &map);
-	return *next != NULL ? JOB_GOES_ON : JOB_WAITS;
+	step = let_in(&d) ? JOB_GOES_ON : find_step(&d, &map, &pins);
+	if (step == JOB_GOES_ON) {
+		mark_moving(&d);
+		if (keeps_owners(&d, &map))
+			finish_draft(&d, next, &map);
+		step = *next != NULL ? JOB_GOES_ON : JOB_WAITS;
+	}
+	buffer_fini(&pins);
+	return step;
 }
 
 /* ---------------------------------------------------------------- cancelling */
@@ -476,14 +527,19 @@ stop_here(struct draft *d, const struct map *map, bool leave)
 void
 job_cancel(const struct map *map, struct topology **next, struct map *form)
 {
+	struct buffer pins = {0};
 	struct draft d;
 
 	ASSERT(map->job.state == MAP_JOB_RUNS);
 	stop_here(&d, map, true);
-	/* Where some key would have no owner with its item, the new nodes go on to join. */
-	if (!keeps_owners(&d, map))
+	pins_cancel(d.options.pins, &pins);
+	d.options.pins = buffer_bytes(&pins);
+	/* Where some key would have no owner with its item, the new nodes go on to join, and pins keep
+	 * their extra holders. */
+	if (pins.failed || !keeps_owners(&d, map))
 		stop_here(&d, map, false);
 	finish_draft(&d, next, form);
+	buffer_fini(&pins);
 	form->job = (struct map_job){.id = map->job.id, .state = MAP_JOB_CANCELLED};
 }
 
@@ -512,6 +568,8 @@ job_burdens(const struct topology *t, const struct topology *goal, uint64_t node
 			return false;
 	if (!topology_find_id(t, node, &index) || !owns(topology_node(t, index)))
 		return false;
+	if (has_nodes_of(t, goal))
+		return !slice_equal(topology_options(t)->pins, topology_options(goal)->pins);
 	for (unsigned i = 0; i < topology_count(t); i++)
 		if (i != index && owns(topology_node(t, i)) && !stays(topology_node(t, i), goal))
 			return true;

@@ -2,8 +2,9 @@
  *
  *	new nodes        are listed, and own nothing until they have their items
  *	nodes that go    own nothing first, a few at a time, while others get copies in their place; then they go
- *	a switch         (topology.h) comes last: nodes without items own nothing at first, so every range keeps its holders
  *	other shares     (weight, zone or address) the same; then the node has its new share, gets its items, and owns keys again
+ *	a switch         (topology.h) nodes without items own nothing at first, so every range keeps its holders
+ *	pins             (pins.h) the range gets its next holder beside the present ones, and then changes its primary
  *
  * The map has the goal, the list that the job ends with (map.h), so any voter goes on with it: whoever has asked for it may leave. A
  * step follows when all nodes have what the one before has given them. A list that somebody else makes meanwhile changes the

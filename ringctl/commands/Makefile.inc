@@ -13,6 +13,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/config_get.c \
 	ringctl/commands/config_set.c \
 	ringctl/commands/databases.c \
+	ringctl/commands/move.c \
 	ringctl/commands/placement.c \
 	ringctl/commands/downgrade.c \
 	ringctl/commands/durability.c ringctl/commands/durability.h \

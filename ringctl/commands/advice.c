@@ -228,6 +228,7 @@ advice_on_change(
 
 	if (ends_failover)
 		shared_pools_check_manual(o);
+	moves_tell_ended(now, next);
 	if (after < before && after == 0)
 		(void)fputs(
 		    "ringctl: warning: replication will end, so a node that fails loses its items\n",

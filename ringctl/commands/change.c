@@ -311,7 +311,7 @@ static void
 check_words(const struct options *o, const struct arguments *a)
 {
 	static const char *const kinds[] = {
-	    "set", "add", "remove", "replace", "weight", LIST_REPLICAS};
+	    "set", "add", "remove", "replace", "weight", LIST_REPLICAS, LIST_MOVE};
 	bool known = false;
 	char command[32];
 

@@ -64,8 +64,9 @@ bool have_resynced(
 
 /* ---------------------------------------------------------------- lists.c */
 
-/* The word by which `ringctl replicas` is a change of the list. */
+/* The words by which `ringctl replicas` and `ringctl move` are changes of the list. */
 #define LIST_REPLICAS "replicas"
+#define LIST_MOVE     "move-pins"
 
 /* Returns the list that A asks for of a cluster that has NOW: "set LIST", "add NODE...", "remove NAME..." and so on. Dies where it is none. */
 struct topology *next_list(const struct topology *now, const struct arguments *a);
@@ -155,6 +156,12 @@ struct topology *without_marks(const struct topology *t, uint64_t epoch);
 /* Returns `stats cluster` of a node that has the latest list, which is *NOW. */
 json_t *client_cluster_latest(const struct options *o, struct topology **now);
 
+/* The same for a COMMAND that a standalone server refuses. */
+json_t *client_cluster_only(const struct options *o, const char *command, struct topology **now);
+
+/* Dies unless all nodes of T and their sidecars are known to run release 0.6.0 or later. */
+void check_all_upgraded(const struct topology *t, json_t *stats);
+
 /* Returns the list that REQUEST asks for of a cluster that has NOW, or is about to. */
 typedef struct topology *list_maker(const struct topology *now, const void *request);
 
@@ -191,6 +198,22 @@ void change_grouping(
 
 /* Returns the primary and replicas of each of the DATABASES, as print_databases shows them. */
 json_t *databases_describe(const struct topology *t, uint32_t databases);
+
+/* ---------------------------------------------------------------- placement.c */
+
+/* Says what a switch to GOAL means. Dies unless the user accepts that, or it is a dry run. */
+void placement_ask(const struct options *o, const struct topology *goal);
+
+/* ---------------------------------------------------------------- move.c */
+
+/* Returns the list that follows NOW after the EDITS of pins_edit. Dies if there are too many. */
+struct topology *list_with_pins(const struct topology *now, const char *edits);
+
+/* Returns the pins of T, as print_move shows them. */
+json_t *moves_describe(const struct topology *t);
+
+/* Reports on stderr the moves that end because NEXT lacks their node. */
+void moves_tell_ended(const struct topology *now, const struct topology *next);
 
 /* ---------------------------------------------------------------- config.c */
 

@@ -69,6 +69,41 @@ client_cluster_latest(const struct options *o, struct topology **now)
 
 /* ---------------------------------------------------------------- how far it is */
 
+json_t *
+client_cluster_only(const struct options *o, const char *command, struct topology **now)
+{
+	json_t *stats = client_cluster_if_any(o, now);
+
+	if (stats == NULL)
+		die(STATUS_REFUSED,
+		    "%s applies only to a cluster; a standalone server keeps all keys together",
+		    command);
+	json_decref(stats);
+	topology_free(now);
+	return client_cluster_latest(o, now);
+}
+
+void
+check_all_upgraded(const struct topology *t, json_t *stats)
+{
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const struct slice name = topology_node_name(t, i);
+		const char *old_sidecars = node_figure(stats, name, "older_sidecar_links");
+		const char *problem = NULL;
+
+		if (node_figure(stats, name, "epoch") == NULL)
+			problem = "is down. Start or remove it";
+		else if (old_sidecars == NULL)
+			problem = "runs a release before 0.6.0. Upgrade it first";
+		else if (figure_unsigned(old_sidecars, 0) > 0)
+			problem =
+			    "has a sidecar of a release before 0.6.0. Upgrade the sidecars first";
+		if (problem != NULL)
+			die(STATUS_REFUSED, "nothing was changed: node %.*s %s", (int)name.len,
+			    name.ptr, problem);
+	}
+}
+
 /* How many items the nodes of a goal lack, and have, at a time. */
 struct sample {
 	uint64_t at;
@@ -363,6 +398,8 @@ change_by_job(const struct options *o, list_maker *make, const void *request, en
 			tell_plan(&plan);
 			advice_on_change(o, w.now, w.goal, w.stats);
 		}
+		if (tries == 0 && topology_is_switch(present, w.goal))
+			placement_ask(o, w.goal);
 		if (o->dry_run)
 			result = dry_run_result(w.goal, &plan);
 		else if (same && w.running == NULL)

@@ -234,6 +234,8 @@ next_list(const struct topology *now, const struct arguments *a)
 		next = with_weights(now, words);
 	} else if (strcmp(a->words[0], LIST_REPLICAS) == 0) {
 		next = with_copies(now, words);
+	} else if (strcmp(a->words[0], LIST_MOVE) == 0) {
+		next = list_with_pins(now, words);
 	} else {
 		remove_nodes(list, now, words);
 		next = list_parse(now, list);

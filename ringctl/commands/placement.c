@@ -65,7 +65,7 @@ make_goal(const struct topology *now, const void *request)
 	options.epoch++;
 	if (topology_is_single(now)) {
 		options.kind = r->kind;
-		options.grouped = r->grouped;
+		options.grouped = options.kept = r->grouped;
 	}
 	if (topology_of_nodes(&goal, &options, topology_nodes(now), topology_count(now)) !=
 	    TOPOLOGY_OK)
@@ -75,7 +75,20 @@ make_goal(const struct topology *now, const void *request)
 
 /* ---------------------------------------------------------------- refusals */
 
-/* T is sharded, or is the goal of a switch. Dies unless it is what R asks for. */
+/* A job with GOAL has yet to switch. Dies unless that is what R asks for. */
+static void
+check_is_running(const struct request *r, const struct topology *goal)
+{
+	const struct topology_options *has = topology_options(goal);
+
+	if ((r->has_ring && has->kind != r->kind) || (r->grouped & ~has->grouped) != 0)
+		die(STATUS_REFUSED,
+		    REFUSED
+		    "a job is about to shard the cluster with another --ring or --group. Stop "
+		    "it with ringctl cancel, and repeat the command");
+}
+
+/* T is sharded. Dies unless it is what R asks for. */
 static void
 check_is_so(const struct request *r, const struct topology *t)
 {
@@ -104,21 +117,12 @@ check_node(const struct topology *t, unsigned index, json_t *stats)
 {
 	const struct topology_node *node = topology_node(t, index);
 	const struct slice name = topology_node_name(t, index);
-	const char *old_sidecars = node_figure(stats, name, "older_sidecar_links");
-	const char *problem = NULL;
 
-	if (node_figure(stats, name, "epoch") == NULL)
-		problem = "is down. Start or remove it";
-	else if (old_sidecars == NULL)
-		problem = "runs a release before 0.6.0. Upgrade it first";
-	else if (figure_unsigned(old_sidecars, 0) > 0)
-		problem = "has a sidecar of a release before 0.6.0. Upgrade the sidecars first";
-	else if (!node->eligible || node->replaced)
-		problem = "is drained or still catching up. See ringctl status";
-	else if (figure_unsigned(node_figure(stats, name, "incomplete"), 0) > 0)
-		problem = "is incomplete. See ringctl status";
-	if (problem != NULL)
-		die(STATUS_REFUSED, REFUSED "node %.*s %s", (int)name.len, name.ptr, problem);
+	if (!node->eligible || node->replaced ||
+	    figure_unsigned(node_figure(stats, name, "incomplete"), 0) > 0)
+		die(STATUS_REFUSED,
+		    REFUSED "node %.*s is drained, incomplete or catching up; see ringctl status",
+		    (int)name.len, name.ptr);
 }
 
 static void
@@ -134,6 +138,7 @@ check_cluster(const struct options *o, const struct topology *t, json_t *stats)
 		    "replicas and three nodes (two with etcd)");
 	if (job_runs(stats, &job))
 		die(STATUS_REFUSED, REFUSED "a membership change is running; see ringctl jobs");
+	check_all_upgraded(t, stats);
 	for (unsigned i = 0; i < topology_count(t); i++)
 		check_node(t, i, stats);
 	if (topology_members(t) > holders + TOPOLOGY_REPLACED_MAX)
@@ -156,34 +161,55 @@ options_of(enum ring_kind kind)
 }
 
 static void
-tell_consequences(const struct request *r)
+tell_what_is_final(const struct topology *goal)
 {
+	const uint32_t grouped = topology_options(goal)->grouped;
+
 	(void)fputs("This cannot be undone. To get a single primary again, you must " BY_BACKUP
 		    ".\n",
 	    stderr);
-	if (r->grouped & 1)
+	if (grouped & 1)
 		(void)fputs(
-		    "Grouping database 0 rules out a rollback to any release before 0.6.0. It can never be\n"
+		    "--group=0 rules out a rollback to any release before 0.6.0. Database 0 can never be\n"
 		    "ungrouped, so its keys, and all keys of memcached clients, stay on one primary.\n",
+		    stderr);
+	else if (grouped != 0)
+		(void)fputs("--group rules out a rollback to any release before 0.6.0, until those "
+			    "databases are emptied and ungrouped.\n",
 		    stderr);
 	else
 		(void)fprintf(stderr,
 		    "A rollback to an earlier release then needs %s on every node.\n",
-		    options_of(r->kind));
+		    options_of(topology_options(goal)->kind));
+	if (grouped != 0 && !topology_is_durable(goal))
+		(void)fputs(
+		    "If all nodes restart without --state-dir, --data-dir or etcd, the cluster "
+		    "forgets its groups.\n",
+		    stderr);
+}
+
+void
+placement_ask(const struct options *o, const struct topology *goal)
+{
+	tell_what_is_final(goal);
 	(void)fputs(
 	    "\nFor the application, except within one hash tag or grouped database:\n"
-	    "  - A failover can leave a part of a transaction or script.\n"
+	    "  - A failover can leave a part of a transaction or script. Nodes with\n"
+	    "    --no-ungrouped-transactions refuse such transactions instead.\n"
 	    "  - A write with several keys can get an error in a failover, instead of running once.\n"
 	    "  - Writes to different primaries can survive a failover in any order.\n"
 	    "  - A script that uses undeclared keys locks its database on all nodes, and is slower.\n"
+	    "Sentinel and cluster clients may be sent to another master.\n"
 	    "A backup is one point in time only with --consistent.\n",
 	    stderr);
-	if (!(r->grouped & 1))
+	if (!(topology_options(goal)->grouped & 1))
 		(void)fputs(
 		    "\nA job queue such as Sidekiq or RQ needs a grouped database. If yours is in database 0,\n"
 		    "add --group=0 now: that is not possible later.\n",
 		    stderr);
 	(void)fputs("\nWrites pause for under a second.\n", stderr);
+	if (!o->dry_run && !o->yes)
+		require_consent();
 }
 
 /* ---------------------------------------------------------------- the command */
@@ -208,20 +234,18 @@ shard(const struct options *o, const struct topology *t, json_t *stats, enum sta
 	json_t *result;
 
 	need_operator(o, "placement");
-	if (topology_is_single(ahead)) {
+	if (topology_is_single(ahead))
 		check_cluster(o, t, stats);
-		tell_consequences(&r);
-		if (!o->dry_run && !o->yes)
-			require_consent();
-	} else {
+	else if (topology_is_single(t))
+		check_is_running(&r, ahead);
+	else
 		check_is_so(&r, ahead);
-	}
 	result = change_by_job(o, make_goal, &r, status);
-	if (o->dry_run)
+	if (o->dry_run || o->no_wait)
 		after = make_goal(ahead, &r);
 	else
 		json_decref(client_cluster_latest(o, &after));
-	if (*status == STATUS_OK && !o->no_wait && topology_is_single(after))
+	if (*status == STATUS_OK && topology_is_single(after))
 		die(STATUS_REFUSED,
 		    "the job has ended, but the cluster still has a single primary; "
 		    "check with ringctl status, and repeat the command");
@@ -248,12 +272,7 @@ run_placement(const struct options *o, const struct arguments *a, enum status *s
 		die(STATUS_USAGE, "--ring and --group apply only to ringctl placement sharded");
 	if (shards)
 		(void)parse_request(o);
-	if ((stats = client_cluster_if_any(o, &t)) == NULL)
-		die(STATUS_REFUSED,
-		    "placement applies only to a cluster; a standalone server keeps all keys together");
-	json_decref(stats);
-	topology_free(&t);
-	stats = client_cluster_latest(o, &t);
+	stats = client_cluster_only(o, "placement", &t);
 	if (shards) {
 		result = shard(o, t, stats, status);
 	} else if (a->count > 0 && !topology_is_single(t)) {
@@ -275,6 +294,9 @@ print_placement(json_t *result)
 
 	if (is_dry_run)
 		(void)puts("dry run: nothing was changed. The result would be:");
+	else if (strcmp(string_in(result, "job_state"), "runs") == 0 &&
+	    text_in(result, "options") != NULL)
+		(void)puts("When the job is done, the result will be:");
 	if (strcmp(string_in(result, "placement"), "single") == 0) {
 		(void)puts("placement: single (all keys have one primary)");
 		return;

@@ -167,7 +167,8 @@ is_one_step(const struct topology *now, const struct topology *next)
 		if (before != NULL && before->weight != topology_node(next, i)->weight)
 			return false;
 	}
-	return changes_keep_owners(now, next);
+	return slice_equal(topology_options(now)->pins, topology_options(next)->pins) &&
+	    changes_keep_owners(now, next);
 }
 
 /* Two processes with one name cannot both be members, so nothing can be copied between them. */

@@ -41,29 +41,32 @@ OPTION('U', "users", "FILE", SOME, "users", "users: work on this ACL file instea
 OPTION('P', "no-password", NULL, SOME, "users",
     "users add: create a user who authenticates only with a certificate")
 OPTION('w', "wait", "SECONDS", SOME,
-    "nodes scale joined replicas placement rebalance failover promote prepare-stop shutdown databases downgrade snapshot regions backup restore import export verify",
+    "nodes scale joined replicas placement move rebalance failover promote prepare-stop shutdown databases downgrade snapshot regions backup restore import export verify",
     "time limit (default: 60; 600 for a membership change, shutdown, snapshot or regions copy)")
-OPTION('N', "no-wait", NULL, SOME, "nodes replicas placement rebalance",
+OPTION('N', "no-wait", NULL, SOME, "nodes replicas placement move rebalance",
     "return as soon as a membership change has started; follow it with ringctl jobs")
 OPTION('c', "check", NULL, SOME, "status",
     "status: exit with a non-zero status if the cluster is unhealthy")
 LONG_OPTION(WRITES, "writes", NULL, "status",
     "status: like --check, but also fail while writes are refused or paused")
 OPTION('n', "dry-run", NULL, SOME,
-    "config nodes replicas placement rebalance failover promote prepare-stop restore import export",
+    "config nodes replicas placement move rebalance failover promote prepare-stop restore import export",
     "show what the command would do, and change nothing")
 OPTION('f', "force", NULL, SOME,
-    "nodes replicas failover prepare-stop shutdown upgrade kill-scripts flush-prefix backup restore import export users",
+    "nodes replicas placement failover prepare-stop shutdown upgrade kill-scripts flush-prefix backup restore import export users",
     "skip the safety checks, even if data would be lost")
 OPTION('y', "yes", NULL, SOME, "placement promote flush-all restore users",
     "accept the risk of a command that asks first, such as promote or flush-all")
 OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
-OPTION('D', "redis-db", "N", SOME, "ring get flush-all restore import export verify",
+OPTION('D', "redis-db", "N", SOME, "ring move get flush-all restore import export verify",
     "the Redis database of the keys; for import, the one to store them in")
 LONG_OPTION(RING, "ring", "native|slots", "placement",
     "placement sharded: the ring; slots suits Redis Cluster clients (default: native)")
 LONG_OPTION(GROUP, "group", "DB,...", "placement",
     "placement sharded: keep each of these databases (0 to 15) on one primary, for queues")
+LONG_OPTION(SLOTS, "slots", "A-B", "move", "move: a slot or a range of slots, in place of a key")
+LONG_OPTION(UNDO, "undo", NULL, "move", "move: end the move of a key, of slots, or with --all of everything")
+LONG_OPTION(ALL, "all", NULL, "move", "move --undo: end all moves, which allows a rollback again")
 LONG_OPTION(DELAY, "delay", "SECONDS", "prepare-stop",
     "prepare-stop: wait at least so long, so that a load balancer can drop the node")
 LONG_OPTION(DEADLINE, "deadline", "SECONDS", "prepare-stop",

@@ -17,7 +17,6 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/changes/leave.c server/membership/changes/leave.h \
 	server/membership/changes/promotion.c server/membership/changes/promotion.h \
 	server/membership/changes/regroup.c server/membership/changes/regroup.h \
-	server/membership/changes/switch.c server/membership/changes/switch.h \
 	server/membership/changes/roster.c server/membership/changes/roster.h \
 	server/membership/changes/zone.c server/membership/changes/zone.h \
 	server/membership/epochs/blocker.c server/membership/epochs/blocker.h \
@@ -76,6 +75,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/status/stats.c server/membership/status/stats.h \
 	server/membership/tbl/node_stats.h \
 	server/membership/upgrade/compat.c server/membership/upgrade/compat.h \
+	server/membership/upgrade/goals.c server/membership/upgrade/goals.h \
 	server/membership/upgrade/high_databases.c server/membership/upgrade/high_databases.h \
 	server/membership/upgrade/downgrade.c server/membership/upgrade/downgrade.h
 EXTRA_DIST += server/membership/README.md

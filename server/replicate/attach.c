@@ -250,7 +250,8 @@ replicate_on_topology(struct worker *w)
 	    .copies = topology_options(t)->replicas < topology_members(t)
 		? topology_options(t)->replicas
 		: topology_members(t) - 1,
-	    .replaced = topology_replaced(t),
+	    .replaced = topology_stand_ins(t),
+	    .for_pins = topology_stand_ins(t) - topology_replaced(t),
 	    .durable = topology_is_durable(t),
 	    .ids = ids,
 	    .shared_since = unchanged->epoch == topology_epoch(t) ? unchanged->shared : NULL,

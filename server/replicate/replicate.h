@@ -91,6 +91,7 @@ struct replicate_placement {
 	unsigned self;       /* this node's index; COUNT or above = it is not in the topology */
 	unsigned copies;     /* replicas of each key */
 	unsigned replaced;   /* nodes that hold keys beside these, because they do not count */
+	unsigned for_pins;   /* so many of REPLACED stand in for no node: see cluster/pins.h */
 	bool durable;        /* the topology is: see authority.h */
 	const uint64_t *ids; /* COUNT ids of nodes */
 

@@ -396,8 +396,8 @@ has_replicas_before_tail(const struct replicate_worker *w)
 			return false;
 		down++;
 	}
-	return down <= w->placement.replaced && acked_by_all(w) >= w->backlog.tail &&
-	    (w->reclaim.released == 0 || !awaits_resync(w));
+	return down + w->placement.for_pins <= w->placement.replaced &&
+	    acked_by_all(w) >= w->backlog.tail && (w->reclaim.released == 0 || !awaits_resync(w));
 }
 
 /* WAIT has writes from before the present placement, and a resync can take minutes. Appends them to

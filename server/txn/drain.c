@@ -6,7 +6,7 @@
 #define PAUSE_MS 1500u
 
 /* A transaction of a durable cluster takes up to two syncs. */
-#define OWN_DRAIN_MS 300u
+#define OWN_DRAIN_MS 250u
 
 /* A node that loses its quorum after a release gets no next topology. Its clients then get errors. */
 #define HOLD_MS 3000u

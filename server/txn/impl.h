@@ -245,10 +245,11 @@ struct txn {
 	struct txn_times times;
 
 	/* What has happened so far. */
-	bool is_writing;  /* a write was sent; it counts in worker.unfinished */
-	bool changed;     /* a write may have been applied, so it cannot start again */
-	bool has_flushed; /* see flush.h */
-	bool lapsed;      /* the primaries may have given up the locks of this attempt */
+	bool is_writing;    /* a write was sent; it counts in worker.unfinished */
+	bool changed;       /* a write may have been applied, so it cannot start again */
+	bool has_flushed;   /* see flush.h */
+	bool is_for_single; /* it has started with a single primary, and not on a sidecar */
+	bool lapsed;        /* the primaries may have given up the locks of this attempt */
 	enum txn_repetition repetition;
 	enum txn_result result; /* in PHASE_OVER */
 	struct txn_failure failure;

@@ -526,6 +526,14 @@ choose_host(struct txn *t)
 	return parts_suit_one_peer(t, t->part_count, t->parts[0].is_here);
 }
 
+/* The guards and the receipt of T are then those of another ring. A member's own transactions end
+ * before a switch (txn_drain_own), unless its vote is interrupted. A guest plans anew at its host. */
+static bool
+has_outlived_ring(const struct txn *t)
+{
+	return t->is_for_single && !topology_is_single(t->worker->cluster->topology);
+}
+
 static void
 begin(struct txn *t)
 {
@@ -537,6 +545,8 @@ begin(struct txn *t)
 		refusal = OUTCOME_NO_MEMORY;
 	else if (t->conn != NULL && unlikely(conn_is_dismissed(t->conn)) && !txn_must_go_on(t))
 		refusal = OUTCOME_NO_NODE;
+	else if (unlikely(has_outlived_ring(t)))
+		refusal = OUTCOME_PEER_CHANGING;
 	else if (!txn_check_groups(t))
 		refusal = OUTCOME_UNGROUPED;
 	else if (!txn_lock_at_once(t))
@@ -643,6 +653,8 @@ txn_start(struct txn *t)
 	ASSERT(t->phase == PHASE_NEW && (t->conn == NULL || txn_may_start(t->conn)));
 	txn_enter(t, PHASE_ROUTE);
 	if (w->cluster != NULL) {
+		t->is_for_single =
+		    topology_is_single(w->cluster->topology) && !txn_is_on_sidecar(t);
 		t->number = ++w->cluster->txn->numbers;
 		if (t->times.deadline == 0)
 			t->times.deadline =

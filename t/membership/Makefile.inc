@@ -73,7 +73,7 @@ t_membership_test_whole_SOURCES = \
 	t/membership/judge_health.c \
 	t/membership/judge_history.c t/membership/judge_history.h \
 	t/membership/judge_list.c t/membership/judge_list.h \
-	t/membership/judge_switch.c t/membership/judge_switch.h \
+	t/membership/judge_placement.c t/membership/judge_placement.h \
 	t/membership/judge_pipelines.c \
 	t/membership/judge_queues.c t/membership/judge_queues.h \
 	t/membership/scenarios.c \

@@ -342,7 +342,7 @@ judge_step(struct judge *j, uint64_t limit)
 	j->changed = false;
 	judge_queues_step(j);
 	judge_list_step(j);
-	judge_switch_step(j);
+	judge_placement_step(j);
 	if (a->replied || a->now >= j->due)
 		judge_clients_run(j);
 }
@@ -375,9 +375,9 @@ judge_begin(struct judge *j, struct whole *a)
 	a->context = j;
 	a->keys = j->keys;
 	a->key_count = a->options.queues || a->options.large_list ? 0 : JUDGE_KEYS;
-	judge_switch_begin(j);
+	judge_placement_begin(j);
 	if (a->options.switches)
-		kind = j->sharding.kind | j->sharding.grouped * RING_GROUPED;
+		kind = j->placement.kind | j->placement.grouped * RING_GROUPED;
 	for (unsigned key = 0; key < JUDGE_KEYS; key++) {
 		(void)snprintf(j->keys[key], sizeof(j->keys[key]), "k%u.%u", key, salt);
 		j->points[key] = ring_hash_key(kind, slice_of_string(j->keys[key]));

@@ -11,8 +11,8 @@
 
 #include "t/membership/judge_history.h"
 #include "t/membership/judge_list.h"
+#include "t/membership/judge_placement.h"
 #include "t/membership/judge_queues.h"
-#include "t/membership/judge_switch.h"
 
 /* Sets of keys, a bit each. */
 #define JUDGE_ALL      0xffffffu
@@ -107,7 +107,7 @@ struct judge {
 	struct random_state pipeline_random;
 	struct judge_queues queues;
 	struct judge_list list;
-	struct judge_switch sharding;
+	struct judge_placement placement;
 	uint64_t due, stamp;
 	uint64_t calm_epoch; /* at the end of the last judge_await_calm */
 	unsigned large;      /* the percentage of values that are large */

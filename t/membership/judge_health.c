@@ -262,10 +262,10 @@ judge_await_calm(struct judge *j)
 {
 	uint64_t end = j->all->now + FAIL_BACK;
 
-	while (!is_calm(j->all) || judge_switch_is_pending(j)) {
+	while (!is_calm(j->all) || judge_placement_is_pending(j)) {
 		if (j->all->now >= end)
 			judge_fail(j, JUDGE_KEYS, "unsettled: not all nodes have their keys back");
-		if (j->all->options.durable)
+		if (j->all->options.durable || j->placement.due != NEVER)
 			judge_make_room(j);
 		judge_run(j, 40);
 	}
@@ -293,7 +293,7 @@ is_replicated(const struct judge *j, unsigned key)
 	/* Whether the key may be missing is for the next read to judge. */
 	if (copies <= o->replicas)
 		return copies == 0 || o->small_memory != 0;
-	return copies <= o->replicas + 1 + topology_replaced(j->all->nodes[0].cluster->topology);
+	return copies <= o->replicas + 1 + topology_stand_ins(j->all->nodes[0].cluster->topology);
 }
 
 static void

@@ -64,7 +64,8 @@ enum variant {
 	LARGE_LIST,
 	CEILING,
 	PARTIAL,
-	SWITCH
+	SWITCH,
+	PINS
 };
 
 static const struct {
@@ -92,6 +93,7 @@ static const struct {
     [CEILING] = {"ceiling", 50}, /* of the durable rounds with small memory */
     [PARTIAL] = {"partial", 0},
     [SWITCH] = {"switch", 0},
+    [PINS] = {"pins", 0},
 };
 
 /* What the command line asks for. The sets have a bit for each row of their table. */
@@ -171,9 +173,9 @@ play_faults(const struct plan *p, struct round *r)
 	}
 	if (r->all.options.large_list)
 		judge_list_begin(&r->judge);
-	/* The first fault comes before, during or after the switch. */
-	if (r->all.options.switches) {
-		judge_switch_schedule(&r->judge, (unsigned)random_below(&r->all.r, 600));
+	/* The first fault comes before, during or after the operator's job. */
+	if (r->all.options.switches || r->all.options.pins) {
+		judge_placement_schedule(&r->judge, (unsigned)random_below(&r->all.r, 600));
 		judge_run(&r->judge, random_below(&r->all.r, 1500));
 	}
 	while (count-- > 0 && (f = draw_family(p, r, false)) != NULL) {
@@ -257,7 +259,8 @@ run_round(const struct plan *p, uint64_t seed)
 	/* Few points are quick, and give each round another ring. */
 	o.ring_points = 8 + (unsigned)random_below(&random, 16);
 	o.switches |= p->always >> SWITCH & 1;
-	o.replicas += o.switches && o.replicas == 0;
+	o.pins = p->always >> PINS & 1;
+	o.replicas += (o.switches || o.pins) && o.replicas == 0;
 	o.single |= o.switches || (p->always >> SINGLE & 1);
 	o.slots = p->always >> SLOTS & 1;
 	o.directory = directory;

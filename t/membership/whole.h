@@ -61,7 +61,8 @@ struct whole_options {
 	bool hot_keys;          /* --hot-keys --hot-keys-rate=1 */
 	bool single;            /* --placement=single */
 	bool slots;             /* --ring=slots, unless SINGLE */
-	bool switches;          /* see judge_switch.h; with SINGLE */
+	bool pins;              /* jobs also move ranges (cluster/pins.h) */
+	bool switches;          /* see judge_placement.h; with SINGLE */
 	unsigned sharded_files; /* the nodes, a bit each, that start with the ring of that switch */
 	bool partial;           /* the links have the latest version, so resyncs can be partial */
 	const char *directory;  /* holds the memory files */

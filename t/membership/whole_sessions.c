@@ -181,7 +181,7 @@ shake_hands(struct whole_node *from, struct session *asker, struct whole_node *t
 	asker->handshake.version = answerer->handshake.version = FRAME_VERSION_MAX;
 	/* The ring of slots and durable clusters admit no release before 0.4.0. */
 	if (world->options.slots || world->options.durable || world->options.partial ||
-	    world->options.switches)
+	    world->options.switches || world->options.pins)
 		asker->handshake.asker_accepts = answerer->handshake.asker_accepts =
 		    FRAME_VERSION_ACCEPTED;
 	by_asker = session_judge(asker, &hello);

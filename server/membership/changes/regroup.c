@@ -16,12 +16,8 @@
 void
 regroup_note(struct regrouping *r, const struct topology *from, const struct topology *to)
 {
-	const uint32_t changed = topology_regrouped(from, to);
+	const uint32_t changed = topology_regrouped(from, to) & ~topology_options(to)->kept;
 
-	/* Epoch 1 comes from the configuration, which has no groups. The pause before a regrouping
-	 * has a later epoch, and a database that a switch has grouped keeps its items of epoch 1. */
-	if (topology_epoch(from) == 1)
-		return;
 	for (unsigned db = 0; db < KEY_LOW_DATABASES; db++)
 		if (changed >> db & 1)
 			r->epochs[db] = topology_epoch(from);

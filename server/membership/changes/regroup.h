@@ -8,6 +8,9 @@
  * A paused database has no primaries (server/forward/route.c), so no two nodes serve a key at
  * different points. A lagging replica or an old file can still have items from before the switch.
  * Each node that passes the switch, however late, sets a flush mark for all earlier epochs.
+ *
+ * `ringctl placement sharded` groups databases with their items (topology_options.kept). A node that
+ * starts from its configuration has no groups, and must not flush those when it learns of them.
  */
 #ifndef SERVER_MEMBERSHIP_CHANGES_REGROUP_H
 #define SERVER_MEMBERSHIP_CHANGES_REGROUP_H

@@ -69,14 +69,25 @@ publish_reap(struct cluster *cl)
 
 /* ---------------------------------------------------------------- a new topology */
 
-/* Whether T may follow OLD. */
+/* Whether most nodes of a cache have restarted without their state, and with a configuration from
+ * before a switch. The arcs then show nothing about this node's items. */
 static bool
-follows(const struct topology *old, const struct topology *t)
+undoes_switch(const struct cluster *cl, const struct topology *t)
 {
+	return topology_is_switch(t, cl->topology) && !topology_is_durable(cl->topology) &&
+	    topology_epoch(cl->topology) > 1 && votes_rule(cl);
+}
+
+/* Whether T may follow the present topology. */
+static bool
+follows(const struct cluster *cl, const struct topology *t)
+{
+	const struct topology *old = cl->topology;
+
 	if (topology_epoch(t) <= topology_epoch(old))
 		return false;
 	if (slice_equal(topology_options(t)->cluster, topology_options(old)->cluster) &&
-	    topology_may_follow(old, t))
+	    (topology_may_follow(old, t) || undoes_switch(cl, t)))
 		return true;
 	log_warn("rejected topology epoch %llu: it has a different cluster ID or ring type",
 	    (unsigned long long)topology_epoch(t));
@@ -210,7 +221,8 @@ knows_all_until(struct cluster *cl, const struct topology *old, const struct top
 {
 	uint64_t first = topology_epoch(old), end = topology_epoch(t);
 
-	return stale_ownership_length(cl->stale) + (end - first) <= STALE_MAX &&
+	return topology_may_follow(old, t) &&
+	    stale_ownership_length(cl->stale) + (end - first) <= STALE_MAX &&
 	    history_has(&cl->history, first + 1, end);
 }
 
@@ -327,7 +339,7 @@ publish_topology(struct cluster *cl, struct topology *t)
 	struct regrouping regrouping = {{0}};
 
 	ASSERT(membership_thread_is_own(cl->thread));
-	if (!follows(cl->topology, t)) {
+	if (!follows(cl, t)) {
 		topology_free(&t);
 		return false;
 	}

@@ -276,6 +276,12 @@ heirs_lack(struct cluster *cl, const struct topology *t, uint64_t milliseconds)
 	return false;
 }
 
+bool
+release_lags(struct cluster *cl, const struct topology *t)
+{
+	return heirs_lack(cl, t, cl->server->settings->durable ? NEARLY_SYNCED_MS : NEARLY_MS);
+}
+
 enum release_result
 release_for(struct cluster *cl, const struct topology *t)
 {
@@ -284,8 +290,7 @@ release_for(struct cluster *cl, const struct topology *t)
 	const struct cluster_worker *refuser;
 
 	ASSERT(membership_thread_is_own(cl->thread) && cl->next == NULL);
-	if (blocker_is_fresh(cl->thread) ||
-	    heirs_lack(cl, t, cl->server->settings->durable ? NEARLY_SYNCED_MS : NEARLY_MS) ||
+	if (blocker_is_fresh(cl->thread) || release_lags(cl, t) ||
 	    region_delays_handover(cl->server->region, t))
 		return RELEASE_LATER;
 	refuser = ask_workers(cl, t, false, may_refuse ? 0 : TXN_DRAIN_MS);

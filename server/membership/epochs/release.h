@@ -47,7 +47,10 @@ enum release_result {
 	RELEASE_REFUSED, /* because of a transaction (blocker.h); an earlier release is undone too */
 };
 
-/* The same where T is to be voted on: the keys stay released until another topology is published. T must live until all workers have
+/* Whether a node that gets keys by T lacks too many writes for a release to begin. */
+bool release_lags(struct cluster *cl, const struct topology *t);
+
+/* The same as release_keys where T is to be voted on: the keys stay released until another topology is published. T must live until all workers have
  * taken that, unless the release has not begun. */
 enum release_result release_for(struct cluster *cl, const struct topology *t);
 

@@ -16,7 +16,6 @@
 #include "server/core/server.h"
 #include "server/keeper/etcd.h"
 #include "server/keeper/keeper.h"
-#include "server/membership/changes/switch.h"
 #include "server/membership/epochs/publish.h"
 #include "server/membership/epochs/release.h"
 #include "server/membership/impl.h"
@@ -24,6 +23,7 @@
 #include "server/membership/restart/recovery.h"
 #include "server/membership/restart/saved.h"
 #include "server/membership/restart/vet.h"
+#include "server/membership/upgrade/goals.h"
 #include "server/settings/profile.h"
 #include "server/settings/settings.h"
 
@@ -249,7 +249,7 @@ votes_ask_for_job(struct membership_thread *t, struct slice body)
 		return;
 	}
 	returns = slice_take_prefix(&body, "return ");
-	if (topology_decode(&goal, body) == TOPOLOGY_OK && switch_allows(t, goal))
+	if (topology_decode(&goal, body) == TOPOLOGY_OK && goal_is_possible(t, goal))
 		(void)tell_list(t, KEEPER_JOB, goal, returns);
 	topology_free(&goal);
 }
@@ -273,7 +273,7 @@ tell_whole(struct membership_thread *t)
 	struct keeper_message *m;
 
 	if (!job_board_runs(&t->cluster->job) || !settle_has_caught_up(t) ||
-	    room_stops_job(t->cluster) || switch_stops_job(t))
+	    room_stops_job(t->cluster) || goal_stops_job(t))
 		return;
 	m = begin(t, KEEPER_WHOLE);
 	m->epoch = topology_epoch(t->cluster->topology);

@@ -90,6 +90,9 @@ session_judge(void *context, const struct hello *theirs)
 	if (cluster_uses_high_databases(cl->server) &&
 	    accepted_version(&s->handshake, theirs) < FRAME_VERSION_0_5)
 		return REFUSAL_PROTOCOL;
+	if (topology_needs_0_6(cl->topology) &&
+	    accepted_version(&s->handshake, theirs) < FRAME_VERSION_0_6)
+		return REFUSAL_PROTOCOL;
 	if (theirs->role == HANDSHAKE_SIDECAR && s->dial == NULL)
 		return attached_judge(cl, s->fd);
 	if (theirs->role != HANDSHAKE_PEER)

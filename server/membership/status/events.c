@@ -7,6 +7,7 @@
 
 #include "base/key_name.h"
 #include "base/log.h"
+#include "cluster/pins.h"
 #include "server/keeper/keeper.h"
 #include "server/membership/impl.h"
 
@@ -77,10 +78,14 @@ describe_change(char text[EVENT_CHANGE_MAX], const struct topology *from, const 
 	}
 	for (unsigned i = 0; i < topology_count(from); i++) {
 		const struct slice name = topology_node_name(from, i);
+		const uint64_t id = topology_node(from, i)->id;
 
-		if (!topology_find_id(to, topology_node(from, i)->id, &other))
-			add_clause(text, "remove node %.*s", (int)name.len, name.ptr);
+		if (!topology_find_id(to, id, &other))
+			add_clause(text, "remove node %.*s%s", (int)name.len, name.ptr,
+			    topology_pins_of(from, id) > 0 ? ", which ends the moves to it" : "");
 	}
+	if (topology_count(from) == topology_count(to) && !slice_equal(was->pins, is->pins))
+		add_clause(text, "change the moved keys or slots (%u moves)", pins_count(is->pins));
 	if (topology_is_switch(from, to))
 		add_clause(text, "shard the keys on the ring %s", ring_kind_name(is->kind));
 	if (was->replicas != is->replicas)

@@ -369,16 +369,19 @@ reply(struct conn *c, struct write_convoy *v)
 /* ---------------------------------------------------------------- the report */
 
 /* A block or an attempt without followers saves no sync, and returns to its usual path. A plan with
- * several hash tags is tried only once, because a failover can give them different primaries. */
+ * several hash tags is tried only once, because a failover can give them different primaries.
+ * A leader that has waited for a switch (txn_drain_own) may no longer be one group, and runs alone. */
 static void
 gather(struct conn *c, struct write_convoy *v)
 {
 	struct resp_plan *p = v->plan;
-	const bool has_followers = convoy_take_members(c, v);
+	const bool is_outdated = v->had_one_primary && !has_one_primary(c->worker);
+	const bool has_followers = !is_outdated && convoy_take_members(c, v);
 
 	ASSERT(v->stage == CONVOY_GATHERS);
 	if (!has_followers &&
-	    (v->has_leading_block || p->commands.failed || is_attempt(plan_command_at(p, 0)))) {
+	    (is_outdated || v->has_leading_block || p->commands.failed ||
+		is_attempt(plan_command_at(p, 0)))) {
 		c->gathers = false;
 		release_leader(c, v);
 		return;
@@ -460,7 +463,8 @@ begin(struct conn *c, struct resp_plan *p)
 	*v = (struct write_convoy){
 	    .report = {.more = convoy_more, .free = convoy_free, .owes = convoy_owes},
 	    .plan = p,
-	    .pops = p->pops};
+	    .pops = p->pops,
+	    .had_one_primary = has_one_primary(c->worker)};
 	report_begin(c, &v->report);
 	return v;
 }

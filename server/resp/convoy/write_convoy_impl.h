@@ -40,7 +40,8 @@ struct write_convoy {
 	bool is_refused;  /* with IS_IN_BLOCK: the primary had no room for the block */
 
 	unsigned messages; /* PUBLISH and SPUBLISH among its members that are still in the input */
-	bool is_mixed;     /* its members have different hash tags */
+	bool had_one_primary; /* when it began */
+	bool is_mixed;        /* its members have different hash tags */
 
 	/* About the leader. */
 	bool has_leading_block; /* it is a block, whose MULTI has been executed */
@@ -83,12 +84,6 @@ is_for_plan(const struct resp_call *call)
 {
 	return call->key != NULL ||
 	    (call->row->group == RESP_GROUP_SCRIPTING && call->row->last == RESP_NUMKEYS);
-}
-
-static inline bool
-has_one_primary(const struct worker *w)
-{
-	return w->cluster == NULL || topology_is_single(w->cluster->topology);
 }
 
 /* Marks P, a plan of C, as a convoy's plan. False if memory is out. */

@@ -537,6 +537,8 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint16_t dialec
 		p->programs.tokens.writer = tokens.writer;
 	}
 	p->is_move = command_count(p) == 1 && moves_between_groups(call, resp_dialect_db(dialect));
+	if (unlikely(call->row->effect & RESP_MOVES))
+		p->may_become_move = has_one_primary(p->worker);
 	txn_note_untearable(p->txn,
 	    p->is_move || (command_count(p) == 1 && (call->row->traits & TRAIT_WRITES_ONE_KEY)));
 	if ((resp_is_program(call) || p->is_move || is_receipt) && p->programs.worker == NULL)
@@ -576,10 +578,31 @@ note_members(struct resp_plan *p)
 		txn_note_untearable(p->txn, true);
 }
 
+/* P may have waited for a switch (txn_drain_own), after which its keys can be in two groups. */
+static void
+replan_move(struct resp_plan *p)
+{
+	const struct planned *command = plan_command_at(p, 0);
+	struct stored_call s;
+
+	if (has_one_primary(p->worker) || p->programs.is_convoy || p->bytes.failed ||
+	    p->commands.failed || command_count(p) != 1 || !plan_parse(p, command, &s))
+		return;
+	p->is_move = moves_between_groups(&s.call, resp_dialect_db(command->dialect));
+	resp_call_fini(&s.call);
+	if (!p->is_move)
+		return;
+	txn_note_untearable(p->txn, true);
+	if (p->programs.worker == NULL)
+		p->commands.failed |= !program_context_init(&p->programs, p->client, p->txn);
+}
+
 bool
 resp_plan_run(struct resp_plan *p)
 {
 	if (!p->started && txn_may_start(p->client)) {
+		if (unlikely(p->may_become_move))
+			replan_move(p);
 		if (unlikely(p->worker->holds_writes) && !receipt_add(p))
 			return false;
 		if (unlikely(p->may_update))

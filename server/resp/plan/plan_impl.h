@@ -3,6 +3,7 @@
 #define SERVER_RESP_PLAN_PLAN_IMPL_H
 
 #include "server/core/worker.h"
+#include "server/link/cluster.h"
 #include "server/resp/plan/plan.h"
 #include "server/resp/plan/receipt.h"
 #include "server/resp/plan/several.h"
@@ -50,9 +51,10 @@ struct resp_plan {
 	size_t first_write;            /* among COMMANDS, if MAY_UPDATE */
 	size_t unread;                 /* its part of resp_session.unread_replies */
 	struct room_need need;
-	bool is_move;    /* its only command moves_between_groups */
-	bool is_staged;  /* it has one long command, from resp_session.staged */
-	bool is_counted; /* see resp_plan_mark_counted */
+	bool is_move;         /* its only command moves_between_groups */
+	bool may_become_move; /* it would, but for the single primary: see replan_move */
+	bool is_staged;       /* it has one long command, from resp_session.staged */
+	bool is_counted;      /* see resp_plan_mark_counted */
 
 	struct buffer bytes, commands; /* COMMANDS: an array of struct planned */
 	size_t keys;
@@ -79,6 +81,12 @@ struct resp_plan {
 	struct resp_plan *next;     /* spare */
 	struct gathering gathering; /* the last member */
 };
+
+static inline bool
+has_one_primary(const struct worker *w)
+{
+	return w->cluster == NULL || topology_is_single(w->cluster->topology);
+}
 
 static inline struct planned *
 plan_command_at(const struct resp_plan *p, size_t i)
