@@ -194,7 +194,7 @@ def followers_stay_independent(port, c):
     with Resp(port) as consumer:
         consumer.send("BLPOP", "queue", 0)
         testlib.wait_for(lambda: b"blocked_clients:1" in c.call("INFO", "clients"), "a blocked client")
-        assert c.call("INCR", "round trip") == 1
+        assert c.call("INCR", "{queue}:round trip") == 1
         assert c.pipeline([("RPUSH", "queue", "job"), ("DEL", "queue")]) == [1, 0] and consumer.read() == [b"queue", b"job"]
 
 
