@@ -30,6 +30,7 @@ nobase_dist_doc_DATA = \
 	doc/monitoring.md \
 	doc/options.md \
 	doc/persistence.md \
+	doc/placement.md \
 	doc/pools.md \
 	doc/production.md \
 	doc/protocol.md \
