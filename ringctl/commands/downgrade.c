@@ -177,6 +177,9 @@ run_downgrade(const struct options *o, const struct arguments *a, enum status *s
 		    topology_is_single(s.t)                                ? "--placement=single"
 			: ring_kind_base(topology_kind(s.t)) == RING_SLOTS ? "--ring=slots"
 									   : "--hash-tags");
+	if (topology_options(s.t)->pins.len > 0)
+		die(STATUS_REFUSED,
+		    "earlier releases cannot follow moved keys; nothing was deleted. First run ringctl move --undo --all");
 	require_answers(&s, remedy);
 	require_no_pools(&s);
 	if (compat_phase(state) == COMPAT_MARKED || compat_phase(state) == COMPAT_DROPPING)

@@ -204,8 +204,8 @@ placement_ask(const struct options *o, const struct topology *goal)
 	    stderr);
 	if (!(topology_options(goal)->grouped & 1))
 		(void)fputs(
-		    "\nA job queue such as Sidekiq or RQ needs a grouped database. If yours is in database 0,\n"
-		    "add --group=0 now: that is not possible later.\n",
+		    "\nA job queue such as Sidekiq or RQ needs a grouped database, from 0 to 15. Name\n"
+		    "it with --group now: later it must be empty, and database 0 cannot be grouped at all.\n",
 		    stderr);
 	(void)fputs("\nWrites pause for under a second.\n", stderr);
 	if (!o->dry_run && !o->yes)

@@ -3,6 +3,7 @@
  * What the nodes have is played at some points of the ring: after each list those that hold a key by it get its item from others. */
 #include "cluster/agreement/job.h"
 #include "cluster/changes.h"
+#include "cluster/pins.h"
 #include "t/agreement/maps.h"
 #include "t/lib/random.h"
 
@@ -201,6 +202,79 @@ Test(job, goes_to_any_list)
 			cr_assert(topology_node(c.map->topology, i)->eligible &&
 			    !topology_node(c.map->topology, i)->replaced);
 		topology_free(&goal);
+	}
+	map_free(&c.map);
+}
+
+static void
+reach(struct cluster *c, const struct topology_options *options)
+{
+	const struct topology *t = c->map->topology;
+	struct topology *goal;
+
+	cr_assert_eq(
+	    topology_of_nodes(&goal, options, topology_nodes(t), topology_count(t)), TOPOLOGY_OK);
+	set_goal(c, goal);
+	for (unsigned steps = 0; go_on(c); steps++)
+		cr_assert_lt(steps, STEPS);
+	cr_assert(job_is_reached(c->map->topology, goal));
+	cr_assert(slice_equal(topology_options(c->map->topology)->pins, topology_options(goal)->pins));
+	topology_free(&goal);
+}
+
+/* turn_to checks that each point keeps a primary with its item, and a second copy. */
+Test(job, shards_a_single_primary)
+{
+	for (unsigned round = 0; round < 40; round++) {
+		struct topology_options options;
+		struct topology *t, *single;
+		struct cluster c;
+		struct map form;
+
+		begin(&c, 3, true);
+		t = any_list(&c, 3 + round % 4, 1);
+		options = *topology_options(t);
+		options.kind = RING_SINGLE;
+		cr_assert_eq(topology_of_nodes(&single, &options, topology_nodes(t), 3 + round % 4),
+		    TOPOLOGY_OK);
+		form = *c.map;
+		map_free(&c.map);
+		for (unsigned i = 0; i < topology_count(single); i++)
+			form.incarnations[i] = 100 + i;
+		cr_assert_eq(map_new(&c.map, single, &form), TOPOLOGY_OK);
+		copy_items(&c);
+		options.kind = (round % 2 ? RING_SLOTS : RING_NATIVE) | RING_HASH_TAGS;
+		reach(&c, &options);
+		cr_assert_eq(topology_options(c.map->topology)->kind, options.kind);
+		topology_free(&single);
+		topology_free(&t);
+		map_free(&c.map);
+	}
+}
+
+Test(job, moves_any_range_to_any_node)
+{
+	struct cluster c;
+
+	begin(&c, 3, true);
+	for (unsigned round = 0; round < 100; round++) {
+		const struct topology *t = c.map->topology;
+		const unsigned index = below(&c, (unsigned)topology_count(t));
+		const uint32_t a = c.points[below(&c, POINTS)], b = c.points[below(&c, POINTS)];
+		struct pin pin = {a < b ? a : b, a < b ? b : a, PIN_SETTLED, 0, SLICE_LITERAL("")};
+		struct topology_options options = *topology_options(t);
+		struct buffer edit = {0}, pins = {0};
+
+		if (!topology_node(t, index)->witness && below(&c, 4) > 0)
+			pin.node = topology_node(t, index)->id;
+		pin_append(&edit, &pin);
+		pins_edit(options.pins, buffer_bytes(&edit), &pins);
+		options.pins = buffer_bytes(&pins);
+		reach(&c, &options);
+		if (pin.node != 0)
+			cr_assert_eq(map_roles(c.map, a).owner, index);
+		buffer_fini(&edit);
+		buffer_fini(&pins);
 	}
 	map_free(&c.map);
 }

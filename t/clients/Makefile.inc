@@ -2,6 +2,7 @@ SCRIPT_TESTS += \
 	t/clients/elasticache.py \
 	t/clients/full_server.py \
 	t/clients/memcache_client.py \
+	t/clients/growing_queues.py \
 	t/clients/moving_queues.py \
 	t/clients/nutcracker.py \
 	t/clients/perl_client.py \

@@ -24,7 +24,7 @@ endif
 
 CRITERION_UNIT += t/cluster/test_backup_reader t/cluster/test_key_encode t/cluster/test_md5_lanes \
 	t/cluster/test_ranges t/cluster/test_slot t/cluster/test_usage
-CRITERION_UNIT += t/cluster/test_checksum t/cluster/test_problems
+CRITERION_UNIT += t/cluster/test_checksum t/cluster/test_pins t/cluster/test_problems
 t_cluster_test_usage_LDADD = $(LIBS_CLUSTER) $(LIBS_PROTO) $(JANSSON_LIBS) $(CRITERION_LIBS) -lm
 SCRIPT_TESTS += t/cluster/nutcracker.py t/cluster/slots.py t/cluster/slots_restart.py
 

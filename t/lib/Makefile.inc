@@ -13,6 +13,7 @@ EXTRA_DIST += \
 	t/lib/dashboard.py \
 	t/lib/certificates.py \
 	t/lib/cgroups.py \
+	t/lib/checked_load.py \
 	t/lib/child.h \
 	t/lib/clients.h \
 	t/lib/crashes.py \

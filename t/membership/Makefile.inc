@@ -38,7 +38,9 @@ SCRIPT_TESTS += \
 	t/membership/long_resync.py \
 	t/membership/long_stop.py \
 	t/membership/stale_dns.py \
+	t/membership/moves.py \
 	t/membership/names.py \
+	t/membership/placement.py \
 	t/membership/own_zone.py \
 	t/membership/rejoins.py \
 	t/membership/single_primary.py \

@@ -511,6 +511,19 @@ run_partial_rounds(void)
 
 /* The run of `make check`, with the same seeds each time. */
 static void
+run_placement_rounds(void)
+{
+	static const struct plan plans[] = {
+	    {.always = 1u << SWITCH | 1u << STRUCTURES, .names = " switch structures"},
+	    {.always = 1u << SWITCH | 1u << QUEUES, .names = " switch queues"},
+	    {.always = 1u << PINS, .names = " pins"},
+	};
+
+	for (size_t i = 0; i < sizeof(plans) / sizeof(plans[0]); i++)
+		run_rounds(&plans[i], 1, SLOTS_ROUNDS);
+}
+
+static void
 run_default(void)
 {
 	const struct plan durable = {.always = 1u << DURABLE, .names = " durable"};
@@ -544,6 +557,7 @@ run_default(void)
 	run_rounds(
 	    &(struct plan){.always = 1u << SLOTS | 1u << STRUCTURES, .names = " slots structures"},
 	    1, SLOTS_ROUNDS);
+	run_placement_rounds();
 	run_partial_rounds();
 	run_rounds(&durable, 1, DURABLE_ROUNDS);
 	run_rounds(&second, 1 + DURABLE_ROUNDS, DURABLE_ROUNDS);

@@ -19,6 +19,7 @@ SCRIPT_TESTS += \
 	t/upgrade/memory_file.py \
 	t/upgrade/memory_report.py \
 	t/upgrade/pauses.py \
+	t/upgrade/placement.py \
 	t/upgrade/pools.py \
 	t/upgrade/receipts.py \
 	t/upgrade/redis_data.py \
