@@ -136,7 +136,7 @@ why_anywhere(const struct topology *t, unsigned self, const struct address_list 
 	if (!own)
 		return "is not a local address";
 	if (loopback && !is_everybodys_own(topology_node(t, self)->host) &&
-	    has_other_machines(t, self))
+	    (topology_count(t) == 1 || has_other_machines(t, self)))
 		return "resolves to a loopback address, which other hosts cannot reach";
 	return NULL;
 }

@@ -20,7 +20,8 @@ struct port {
  * machine has. They listen at all addresses where the other nodes use one that cannot be known here:
  *
  * - the host has no address yet, or none of this machine's, as in a container;
- * - its name means the machine itself (127.0.1.1) here, but there are nodes on other machines.
+ * - its name means the machine itself (127.0.1.1) here, but there are nodes on other machines, or it is
+ *   the only node, which others can join only through this port.
  *
  * False with a sentence in ERROR (SETTINGS_ERROR_MAX bytes). Before the cluster's thread runs. */
 bool port_open(struct port *p, const struct topology *t, unsigned self, char *error);
