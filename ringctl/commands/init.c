@@ -10,6 +10,7 @@
 #include "base/replace_file.h"
 #include "base/text_file.h"
 #include "ringctl/buffer.h"
+#include "ringctl/init/addresses.h"
 #include "ringctl/init/generate.h"
 #include "ringctl/init/instructions.h"
 #include "ringctl/remembered.h"
@@ -78,22 +79,36 @@ take_aliases(struct init *init)
 		setup_add_aliases(&init->setup, names);
 }
 
+/* Returns the port in TEXT, which is the argument of OPTION, or 0 if TEXT is NULL. */
+static uint16_t
+port_of(const char *option, const char *text)
+{
+	uint16_t port = 0;
+
+	if (text != NULL && !host_port_number(slice_of_string(text), &port))
+		die(STATUS_USAGE, "invalid %s %s: expected a port from 1 to 65535", option, text);
+	return port;
+}
+
 static void
 take_new_nodes(struct init *init)
 {
 	const char *memory = option_text(init->options, OPTION_MEMORY);
 	const char *http = option_text(init->options, OPTION_HTTP_PORT);
+	const char *sentinel = option_text(init->options, OPTION_SENTINEL_PORT);
+	struct first_ports wanted = {0};
 	struct buffer list = {0};
-	uint16_t http_port = 0;
 
 	if (memory != NULL)
 		init->setup.megabytes = megabytes_of(memory);
-	if (http != NULL && !host_port_number(slice_of_string(http), &http_port))
-		die(STATUS_USAGE, "invalid --http-port %s: expected a port from 1 to 65535", http);
+	if (sentinel != NULL && !init->setup.kind->has_port[FURTHER_SENTINEL])
+		die(STATUS_USAGE, "--sentinel-port applies only to a cluster of the kind redis");
+	wanted.http = port_of("--http-port", http);
+	wanted.further[FURTHER_SENTINEL] = port_of("--sentinel-port", sentinel);
 	for (int i = 0; i < init->words.count; i++)
 		buffer_printf(&list, "%s ", init->words.words[i]);
 	buffer_put(&list, "", 1);
-	setup_add_nodes(&init->setup, list.data, http_port, init->directory.text);
+	setup_add_nodes(&init->setup, list.data, &wanted, init->directory.text);
 	buffer_fini(&list);
 	setup_check(&init->setup);
 }
@@ -102,8 +117,10 @@ static void
 take_known_nodes(struct init *init)
 {
 	if (option_text(init->options, OPTION_MEMORY) != NULL ||
-	    option_text(init->options, OPTION_HTTP_PORT) != NULL)
-		die(STATUS_USAGE, "--memory and --http-port apply only to new nodes");
+	    option_text(init->options, OPTION_HTTP_PORT) != NULL ||
+	    option_text(init->options, OPTION_SENTINEL_PORT) != NULL)
+		die(STATUS_USAGE,
+		    "--memory, --http-port and --sentinel-port apply only to new nodes");
 	for (int i = 0; i < init->words.count; i++)
 		setup_select(&init->setup, init->words.words[i]);
 }
@@ -268,6 +285,7 @@ remove_nodes(struct init *init)
 	setup_remove_selected(&init->setup);
 	setup_check(&init->setup);
 	publish_change(init);
+	instruct_addresses(&init->out);
 }
 
 static void
@@ -294,14 +312,21 @@ describe_cluster(const struct init *init)
 	const struct cluster_setup *s = &init->setup;
 	json_t *nodes = json_array();
 
-	for (const struct setup_node *node = s->nodes; node < s->nodes + s->count; node++)
-		(void)json_array_append_new(nodes,
-		    json_pack("{s:s, s:s, s:i, s:i, s:i, s:b}", "name", node->name, "host",
-			node->host, "port", node->port, "peer_port", node->peer_port, "http_port",
-			node->http_port, "witness", node->is_witness));
+	for (const struct setup_node *node = s->nodes; node < s->nodes + s->count; node++) {
+		json_t *one = json_pack("{s:s, s:s, s:i, s:i, s:i, s:b}", "name", node->name,
+		    "host", node->host, "port", node->port, "peer_port", node->peer_port,
+		    "http_port", node->http_port, "witness", node->is_witness);
+
+		(void)json_array_append_new(nodes, setup_put_ports(allocated(one), node));
+	}
 	put_text(init, "kind", s->kind->name);
 	put_text(init, "directory", init->absolute.text);
 	(void)json_object_set_new(init->out.result, "nodes", nodes);
+	if (s->kind->address_file == NULL)
+		return;
+	(void)json_object_set_new(init->out.result, "addresses", addresses_json(s));
+	put_text(init, "address_file",
+	    path_of("%s/app/%s", init->absolute.text, s->kind->address_file).text);
 }
 
 json_t *
@@ -329,12 +354,24 @@ run_init(const struct options *o, const struct arguments *a, enum status *status
 		renew_certificates(init);
 	else
 		die(STATUS_USAGE,
-		    "invalid argument %s: expected cache, sessions or queue for a new cluster, or add, remove or renew",
+		    "invalid argument %s: expected cache, sessions, queue, redis or redis-cluster for a new cluster, or add, remove or renew",
 		    action);
 	stage_end();
 	describe_cluster(init);
 	free(init);
 	return result;
+}
+
+static void
+print_node(json_t *node)
+{
+	(void)printf("  %s on %s, with the ports %lld (clients), %lld (peers)",
+	    string_in(node, "name"), string_in(node, "host"), number_in(node, "port"),
+	    number_in(node, "peer_port"));
+	for (const struct further_port *p = further_ports; p < further_ports + FURTHER_PORTS; p++)
+		if (number_in(node, p->key) != 0)
+			(void)printf(", %lld (%s)", number_in(node, p->key), p->purpose);
+	(void)printf(" and %lld (HTTPS)\n", number_in(node, "http_port"));
 }
 
 void
@@ -343,14 +380,8 @@ print_init(json_t *result)
 	json_t *nodes = json_object_get(result, "nodes");
 
 	(void)printf("%s now has the files for these nodes:\n", string_in(result, "directory"));
-	for (size_t i = 0; i < json_array_size(nodes); i++) {
-		json_t *node = json_array_get(nodes, i);
-
-		(void)printf(
-		    "  %s on %s, with the ports %lld (clients), %lld (peers) and %lld (HTTPS)\n",
-		    string_in(node, "name"), string_in(node, "host"), number_in(node, "port"),
-		    number_in(node, "peer_port"), number_in(node, "http_port"));
-	}
+	for (size_t i = 0; i < json_array_size(nodes); i++)
+		print_node(json_array_get(nodes, i));
 	if (text_in(result, "remembered_in") != NULL)
 		(void)printf("ringctl remembers the connection in %s.\n",
 		    string_in(result, "remembered_in"));

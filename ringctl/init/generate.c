@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/host_port.h"
 #include "ringctl/buffer.h"
+#include "ringctl/init/addresses.h"
 #include "ringctl/init/start_script.h"
 
 /* Of hexadecimal strings, which need no escapes in a URL or a shell. */
@@ -125,7 +126,12 @@ configure_addresses(
 	free(list);
 	if (node->is_witness)
 		buffer_printf(text, "witness\n");
-	buffer_printf(text, "port %u\n", node->port);
+	buffer_printf(
+	    text, "%s %u\n", s->kind->is_redis_cluster ? "redis-cluster-port" : "port", node->port);
+	for (unsigned i = 0; i < FURTHER_PORTS; i++)
+		if (node->further_ports[i] != 0)
+			buffer_printf(
+			    text, "%s %u\n", further_ports[i].setting, node->further_ports[i]);
 	if (node->is_loopback)
 		buffer_printf(text, "listen %s\n", node->host);
 	buffer_printf(
@@ -242,6 +248,19 @@ generate_removed(const struct cluster_setup *s, const char *stage)
 
 /* ---------------------------------------------------------------- the cluster */
 
+static void
+write_addresses(const struct cluster_setup *s, const char *stage)
+{
+	json_t *addresses = addresses_json(s);
+	char *json = allocated(json_dumps(addresses, JSON_INDENT(2)));
+	struct buffer text = {0};
+
+	buffer_printf(&text, "%s\n", json);
+	write_buffer(path_of("%s/app", stage).text, s->kind->address_file, &text);
+	free(json);
+	json_decref(addresses);
+}
+
 void
 generate_members(const struct cluster_setup *s, const char *stage)
 {
@@ -251,6 +270,8 @@ generate_members(const struct cluster_setup *s, const char *stage)
 	buffer_printf(&text, "# \"ringctl init\" rewrites this file.\nserver %s\n", addresses);
 	write_buffer(path_of("%s/admin", stage).text, "servers.conf", &text);
 	free(addresses);
+	if (s->kind->address_file != NULL)
+		write_addresses(s, stage);
 	setup_save(s, stage);
 }
 

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 
 #include "ringctl/buffer.h"
+#include "ringctl/init/addresses.h"
 #include "ringctl/init/files.h"
 
 /* ---------------------------------------------------------------- words */
@@ -149,6 +150,66 @@ add_starts(const struct instructions *in)
 	}
 }
 
+/* Returns a redis-cli that logs in at PORT of NODE. */
+static struct path
+cli_words(const struct instructions *in, const struct setup_node *node, uint16_t port)
+{
+	return path_of("REDISCLI_AUTH=$(cat %s) redis-cli --tls --cacert %s -h %s -p %u --user app",
+	    file_word(in, "app/password").text, file_word(in, "app/ca.pem").text, node->host, port);
+}
+
+/* Returns the file with the nodes' addresses for the application. */
+static struct path
+address_word(const struct instructions *in)
+{
+	const char *file = in->setup->kind->address_file;
+
+	return file_word(in, path_of("app/%s", file != NULL ? file : "url").text);
+}
+
+void
+instruct_addresses(const struct instructions *in)
+{
+	const struct cluster_setup *s = in->setup;
+	const struct setup_node *node = setup_first_holder(s);
+	const bool is_cluster = s->kind->is_redis_cluster;
+	struct buffer text = {0};
+	char *list;
+
+	if (s->kind->address_file == NULL)
+		return;
+	list = addresses_text(s);
+	buffer_printf(&text,
+	    "%s\n\n  %s\n\n"
+	    "%s has the same list. Open the client and %s ports of all nodes to\n"
+	    "the clients. They log in on both ports with TLS, as app with the password in %s. Try it:",
+	    is_cluster ? "Give Redis Cluster clients these seed nodes:"
+		       : "Give Sentinel clients the master name " MASTER_NAME
+			 " and these sentinels:",
+	    list, address_word(in).text, is_cluster ? "replica" : "Sentinel",
+	    file_word(in, "app/password").text);
+	buffer_put(&text, "", 1);
+	add_command(add_to(in, "hints", text.data), "%s %s",
+	    cli_words(in, node, addresses_port(s, node)).text,
+	    is_cluster ? "CLUSTER INFO" : "SENTINEL GET-MASTER-ADDR-BY-NAME " MASTER_NAME);
+	buffer_fini(&text);
+	free(list);
+}
+
+static void
+hint_at_failover(const struct instructions *in)
+{
+	const struct cluster_setup *s = in->setup;
+
+	if (s->count == 1 || s->aliases[0] != '\0' || s->nodes[0].is_loopback)
+		return;
+	(void)add_to(in, "hints",
+	    s->kind->address_file != NULL
+		? "This URL has only one node, so a client that must survive any failure needs the list above."
+		: "Any node serves any key, but this URL has only one. To fail over, clients need a load balancer;\n"
+		  "--alias=NAME puts its name into the certificates, also with ringctl init renew.");
+}
+
 static void
 hint_at_clients(const struct instructions *in, const char *url)
 {
@@ -158,16 +219,15 @@ hint_at_clients(const struct instructions *in, const char *url)
 	    path_of(
 		"The application's URL is\n\n  %s\n\n"
 		"Clients must trust the CA in %s, so copy that file to their machines. Then set\n"
-		"SSL_CERT_FILE to its path (Node.js: NODE_EXTRA_CA_CERTS), or for redis-py, RQ and Celery append\n"
+		"SSL_CERT_FILE to its path (Node.js: NODE_EXTRA_CA_CERTS), or for redis-py%s append\n"
 		"?ssl_cert_reqs=required&ssl_ca_certs=%s/app/ca.pem to the URL. Try it:",
-		url, ca.text, url_encoded(in->absolute).text)
+		url, ca.text, in->setup->kind->is_redis_cluster ? "" : ", RQ and Celery",
+		url_encoded(in->absolute).text)
 		.text);
 
 	/* redis-cli 7.0 cannot parse an IPv6 address in a URL. */
 	if (strchr(url, '[') != NULL)
-		add_command(commands,
-		    "REDISCLI_AUTH=$(cat %s) redis-cli --tls --cacert %s -h %s -p %u --user app PING",
-		    file_word(in, "app/password").text, ca.text, node->host, node->port);
+		add_command(commands, "%s PING", cli_words(in, node, node->port).text);
 	else
 		add_command(commands, "redis-cli --cacert %s -u \"$(cat %s)\" PING", ca.text,
 		    file_word(in, "app/url").text);
@@ -176,10 +236,21 @@ hint_at_clients(const struct instructions *in, const char *url)
 		    path_of("memcached clients log in with the certificate and key in %s.",
 			file_word(in, "app/app.pem").text)
 			.text);
-	if (in->setup->count > 1 && in->setup->aliases[0] == '\0' && !node->is_loopback)
+	hint_at_failover(in);
+}
+
+static void
+hint_at_capacity(const struct instructions *in)
+{
+	const struct cluster_setup *s = in->setup;
+
+	if (s->kind->is_redis_cluster && s->count > 1)
 		(void)add_to(in, "hints",
-		    "Any node serves any key, but this URL has only one. To fail over, clients need a load balancer;\n"
-		    "--alias=NAME puts its name into the certificates, also with ringctl init renew.");
+		    "The keys are sharded, and each has one replica. With room for a failed node, three nodes hold as much\n"
+		    "as one, and each further node adds half of that. A witness adds nothing.");
+	else if (s->kind->is_durable && s->count > 3)
+		(void)add_to(in, "hints",
+		    "All keys have one primary, so more than three nodes add spares but no capacity.");
 }
 
 static void
@@ -197,9 +268,7 @@ hint_at_limits(const struct instructions *in)
 	if (s->count == 2)
 		(void)add_to(in, "hints",
 		    "Two nodes do not fail over automatically, and a change of users needs both. Add a third if you can.");
-	if (s->count > 3 && s->kind->is_durable)
-		(void)add_to(in, "hints",
-		    "All keys have one primary, so more than three nodes add spares but no capacity.");
+	hint_at_capacity(in);
 	if (megabytes == 0)
 		(void)add_to(in, "hints",
 		    "Each node stores items in about half of its machine's memory; ringctl config set memory-limit changes that.");
@@ -219,6 +288,7 @@ instruct_start(const struct instructions *in, const char *url)
 	add_starts(in);
 	add_command(add_to(in, "steps", "Wait until the cluster serves:"), "%s wait",
 	    ringctl_words(in).text);
+	instruct_addresses(in);
 	hint_at_clients(in, url);
 	hint_at_limits(in);
 	(void)add_to(in, "hints",
@@ -262,10 +332,14 @@ instruct_add(const struct instructions *in)
 	free(names);
 	if (in->setup->nodes[1].is_selected)
 		add_peers_of_first(in);
+	instruct_addresses(in);
 	(void)add_to(in, "hints",
 	    "New nodes get the cluster's users, but not your edits of ringcached.conf. Repeat those before the start;\n"
 	    "ringctl config diff compares the running nodes.");
-	(void)add_to(in, "hints", "Add each new node to your load balancer and to Prometheus.");
+	(void)add_to(in, "hints",
+	    in->setup->kind->address_file != NULL
+		? "Add each new node to Prometheus, and to your load balancer if you have one."
+		: "Add each new node to your load balancer and to Prometheus.");
 	(void)add_to(in, "hints", "To replace a node, continue with ringctl init remove NAME.");
 }
 
@@ -276,8 +350,8 @@ instruct_remove(const struct instructions *in)
 	char *names = selected_names(s);
 	json_t *commands = add_to(in, "steps",
 	    path_of(
-		"Point the clients and the load balancer at the remaining nodes; the URL is in %s.\nThen move the items there:",
-		file_word(in, "app/url").text)
+		"Point the clients and the load balancer at the remaining nodes; the %s is in %s.\nThen move the items there:",
+		s->kind->address_file != NULL ? "list" : "URL", address_word(in).text)
 		.text);
 
 	add_command(commands, "%s nodes remove %s", ringctl_words(in).text, names);

@@ -21,6 +21,9 @@ void instruct_add(const struct instructions *in);
 void instruct_remove(const struct instructions *in);
 void instruct_renew(const struct instructions *in, bool all);
 
+/* Follows a change of the nodes, which the setup must have by now. */
+void instruct_addresses(const struct instructions *in);
+
 void instructions_print(json_t *result);
 
 #endif

@@ -19,21 +19,51 @@
 #define SHARED_MEGABYTES 256u
 #define SEPARATORS       ", \t\r\n"
 
-#define DURABLE_OPTIONS                                                                            \
-	"profile redis\n"                                                                          \
+#define DURABLE_OPTIONS(profile)                                                                   \
+	"profile " profile "\n"                                                                    \
 	"data-dir ./data\n"                                                                        \
 	"durable\n"                                                                                \
-	"journal-retain 24h\n"                                                                     \
-	"disable-flush-all\n"
+	"journal-retain 24h\n"
+#define QUEUE_OPTIONS DURABLE_OPTIONS("redis") "disable-flush-all\n"
+
+#define REDIS_PERMISSIONS "read,write,script,dump,watch,flush"
+
+const struct further_port further_ports[FURTHER_PORTS] = {
+    [FURTHER_SENTINEL] = {"sentinel_port", "sentinel-port", "Sentinel", 26379},
+    [FURTHER_REPLICA] = {"replica_port", "redis-replica-port", "replica", 0},
+};
 
 /* Django clears a cache with FLUSHDB, and Rails with SCAN. Spring Session subscribes to keyspace
  * notifications. Locks and job queues run Lua scripts. */
 static const struct cluster_kind kinds[] = {
-    {"cache", 11211, false, "read,write,script,dump,flush", ""},
-    {"sessions", 6379, true, "read,write,script,dump,watch",
-	DURABLE_OPTIONS "# Every key that is written without a TTL expires after this time.\n"
-			"pool default ttl=24h\n"},
-    {"queue", 6379, true, "read,write,script,dump", DURABLE_OPTIONS},
+    {.name = "cache", .port = 11211, .permissions = "read,write,script,dump,flush", .options = ""},
+    {.name = "sessions",
+	.port = 6379,
+	.is_durable = true,
+	.permissions = "read,write,script,dump,watch",
+	.options =
+	    QUEUE_OPTIONS "# Every key that is written without a TTL expires after this time.\n"
+			  "pool default ttl=24h\n"},
+    {.name = "queue",
+	.port = 6379,
+	.is_durable = true,
+	.permissions = "read,write,script,dump",
+	.options = QUEUE_OPTIONS},
+    {.name = "redis",
+	.port = 6379,
+	.has_port = {[FURTHER_SENTINEL] = true},
+	.is_durable = true,
+	.permissions = REDIS_PERMISSIONS,
+	.options = DURABLE_OPTIONS("redis") "sentinel-names " MASTER_NAME "\n",
+	.address_file = "sentinel.json"},
+    {.name = "redis-cluster",
+	.port = 6379,
+	.has_port = {[FURTHER_REPLICA] = true},
+	.is_durable = true,
+	.is_redis_cluster = true,
+	.permissions = REDIS_PERMISSIONS,
+	.options = DURABLE_OPTIONS("redis-cluster"),
+	.address_file = "cluster.json"},
 };
 
 /* A certificate logs in the user of its name, and a node's directory is beside the other files. */
@@ -176,6 +206,9 @@ owner_of_port(const struct cluster_setup *s, const struct setup_node *node, uint
 			continue;
 		if (port == other->port || port == other->peer_port || port == other->http_port)
 			return other;
+		for (unsigned i = 0; i < FURTHER_PORTS; i++)
+			if (s->kind->has_port[i] && port == other->further_ports[i])
+				return other;
 	}
 	return NULL;
 }
@@ -212,6 +245,21 @@ is_free(const struct cluster_setup *s, const struct setup_node *node, uint16_t p
 	return owner_of_port(s, node, port) == NULL && !is_bound(node, port);
 }
 
+/* Whether NODE can have its ports. If a further port follows the client port, NODE also needs the
+ * next port, and leaves a gap after the previous node. */
+static bool
+has_room(const struct cluster_setup *s, const struct setup_node *node, uint16_t port)
+{
+	const struct setup_node *previous = owner_of_port(s, node, (uint16_t)(port - 1));
+	const bool is_adjacent = previous != NULL && previous->port == port - 1;
+
+	for (unsigned i = 0; i < FURTHER_PORTS; i++)
+		if (s->kind->has_port[i] && further_ports[i].first == 0 &&
+		    (is_adjacent || !is_free(s, node, (uint16_t)(port + 1))))
+			return false;
+	return is_free(s, node, port) && is_free(s, node, (uint16_t)(port + TOPOLOGY_PEER_PORT));
+}
+
 /* On this machine, a node without a port takes the next free one. */
 static void
 place_node(const struct cluster_setup *s, struct setup_node *node, const char *entry)
@@ -219,12 +267,8 @@ place_node(const struct cluster_setup *s, struct setup_node *node, const char *e
 	const struct setup_node *other;
 	uint16_t port = s->kind->port;
 
-	while (parse_entry(node, entry, port) && node->is_loopback) {
-		if (is_free(s, node, port) &&
-		    is_free(s, node, (uint16_t)(port + TOPOLOGY_PEER_PORT)))
-			break;
+	while (parse_entry(node, entry, port) && node->is_loopback && !has_room(s, node, port))
 		port++;
-	}
 	other = owner_of_port(s, node, node->port);
 	if (other == NULL)
 		other = owner_of_port(s, node, node->peer_port);
@@ -237,15 +281,54 @@ place_node(const struct cluster_setup *s, struct setup_node *node, const char *e
 		    node->address);
 }
 
-static void
-choose_http_port(const struct cluster_setup *s, struct setup_node *node, uint16_t port)
+/* Returns the first port from FIRST on that NODE can use, or 0. */
+static uint16_t
+next_free_port(const struct cluster_setup *s, const struct setup_node *node, unsigned first)
 {
-	while (!is_free(s, node, port))
-		if (port++ == UINT16_MAX)
-			die(STATUS_USAGE,
-			    "no port is left for the dashboard of %s; lower --http-port",
-			    node->name);
-	node->http_port = port;
+	for (unsigned port = first; port <= UINT16_MAX; port++)
+		if (is_free(s, node, (uint16_t)port))
+			return (uint16_t)port;
+	return 0;
+}
+
+static void
+choose_http_port(const struct cluster_setup *s, struct setup_node *node, uint16_t first)
+{
+	if ((node->http_port = next_free_port(s, node, first)) == 0)
+		die(STATUS_USAGE, "no port is left for the dashboard of %s; lower --http-port",
+		    node->name);
+}
+
+/* By default, a later node follows the first one, so that the same firewall rules fit. */
+static void
+choose_further_port(
+    const struct cluster_setup *s, struct setup_node *node, unsigned id, uint16_t wanted)
+{
+	unsigned first = wanted;
+
+	if (further_ports[id].first == 0)
+		first = node->port + 1u;
+	else if (first == 0)
+		first = s->nodes[0].is_selected ? further_ports[id].first
+						: s->nodes[0].further_ports[id];
+	if ((node->further_ports[id] = next_free_port(s, node, first)) == 0)
+		die(STATUS_USAGE, "no %s port is left for %s; choose lower ports",
+		    further_ports[id].purpose, node->name);
+}
+
+/* Runs after all new nodes have their client and peer ports, which the user may have chosen. */
+static void
+choose_other_ports(struct cluster_setup *s, unsigned first, const struct first_ports *wanted)
+{
+	uint16_t http_port = wanted->http;
+
+	if (http_port == 0)
+		http_port = first > 0 ? s->nodes[0].http_port : HTTP_PORT;
+	for (unsigned i = first; i < s->count; i++)
+		choose_http_port(s, &s->nodes[i], http_port);
+	for (unsigned id = 0; id < FURTHER_PORTS; id++)
+		for (unsigned i = first; s->kind->has_port[id] && i < s->count; i++)
+			choose_further_port(s, &s->nodes[i], id, wanted->further[id]);
 }
 
 /* ---------------------------------------------------------------- the nodes */
@@ -297,8 +380,8 @@ next_node(struct cluster_setup *s)
 }
 
 void
-setup_add_nodes(
-    struct cluster_setup *s, const char *list, uint16_t http_port, const char *directory)
+setup_add_nodes(struct cluster_setup *s, const char *list, const struct first_ports *wanted,
+    const char *directory)
 {
 	char *copy = allocated(strdup(list)), *rest = copy, *word;
 	const unsigned first = s->count;
@@ -319,10 +402,7 @@ setup_add_nodes(
 	if (s->count == first)
 		die(STATUS_USAGE,
 		    "list the hosts of the nodes, such as 10.0.0.1 10.0.0.2 10.0.0.3, or localhost");
-	if (http_port == 0)
-		http_port = first > 0 ? s->nodes[0].http_port : HTTP_PORT;
-	for (unsigned i = first; i < s->count; i++)
-		choose_http_port(s, &s->nodes[i], http_port);
+	choose_other_ports(s, first, wanted);
 }
 
 void
@@ -450,16 +530,35 @@ setup_addresses(const struct cluster_setup *s, const struct setup_node *except)
 
 /* ---------------------------------------------------------------- the file */
 
+json_t *
+setup_put_ports(json_t *object, const struct setup_node *node)
+{
+	for (unsigned i = 0; i < FURTHER_PORTS; i++)
+		if (node->further_ports[i] != 0)
+			put_count(object, further_ports[i].key, node->further_ports[i]);
+	return object;
+}
+
+static uint16_t
+load_port(const struct setup_node *node, json_t *saved, const char *key)
+{
+	const long long port = number_in(saved, key);
+
+	if (port <= 0 || port > UINT16_MAX)
+		die(STATUS_REFUSED, "the node %s has no valid %s", node->name, key);
+	return (uint16_t)port;
+}
+
 static void
 load_node(struct cluster_setup *s, json_t *saved)
 {
 	struct setup_node *node = next_node(s);
-	const long long http_port = number_in(saved, "http_port");
 
 	(void)parse_entry(node, string_in(saved, "entry"), s->kind->port);
-	if (http_port <= 0 || http_port > UINT16_MAX)
-		die(STATUS_REFUSED, "the node %s has no valid http_port", node->name);
-	node->http_port = (uint16_t)http_port;
+	node->http_port = load_port(node, saved, "http_port");
+	for (unsigned i = 0; i < FURTHER_PORTS; i++)
+		if (s->kind->has_port[i])
+			node->further_ports[i] = load_port(node, saved, further_ports[i].key);
 	s->count++;
 }
 
@@ -496,10 +595,12 @@ setup_save(const struct cluster_setup *s, const char *directory)
 	json_t *nodes = json_array(), *saved;
 	char *text;
 
-	for (unsigned i = 0; i < s->count; i++)
-		(void)json_array_append_new(nodes,
-		    allocated(json_pack("{s:s, s:i}", "entry", s->nodes[i].entry, "http_port",
-			s->nodes[i].http_port)));
+	for (const struct setup_node *node = s->nodes; node < s->nodes + s->count; node++) {
+		json_t *one = allocated(
+		    json_pack("{s:s, s:i}", "entry", node->entry, "http_port", node->http_port));
+
+		(void)json_array_append_new(nodes, setup_put_ports(one, node));
+	}
 	saved = json_pack("{s:s, s:s, s:s, s:i, s:o}", "kind", s->kind->name, "id", s->id,
 	    "aliases", s->aliases, "megabytes", (int)s->megabytes, "nodes", nodes);
 	text = allocated(json_dumps(saved, JSON_INDENT(2)));

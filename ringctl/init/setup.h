@@ -8,15 +8,36 @@
 #include "cluster/topology.h"
 #include "ringctl/init/certificate.h"
 
-#define SETUP_FILE "admin/setup.json"
+#define SETUP_FILE  "admin/setup.json"
+#define MASTER_NAME "mymaster"
+
+/* The ports that a kind can have beside the client, peer and HTTP ports. */
+enum further_port_id { FURTHER_SENTINEL, FURTHER_REPLICA, FURTHER_PORTS };
+
+struct further_port {
+	const char *key;     /* in SETUP_FILE and in --json */
+	const char *setting; /* in ringcached.conf */
+	const char *purpose; /* in the list of nodes */
+	uint16_t first;      /* on each machine, or 0 for the port after the node's client port */
+};
+
+extern const struct further_port further_ports[FURTHER_PORTS];
+
+/* Where the search for a free port begins on each machine. 0 is the default. */
+struct first_ports {
+	uint16_t http, further[FURTHER_PORTS];
+};
 
 /* A file of doc/production.md. */
 struct cluster_kind {
 	const char *name;
 	uint16_t port;
+	bool has_port[FURTHER_PORTS];
 	bool is_durable;
-	const char *permissions; /* of the application's user */
-	const char *options;     /* lines for ringcached.conf */
+	bool is_redis_cluster;    /* it is sharded, and the client port is the cluster port */
+	const char *permissions;  /* of the application's user */
+	const char *options;      /* lines for ringcached.conf */
+	const char *address_file; /* in app/ (addresses.h), or NULL */
 };
 
 struct setup_node {
@@ -26,6 +47,7 @@ struct setup_node {
 	char address[TOPOLOGY_NAME_MAX + 16]; /* for --server and --join */
 	char entry[3 * TOPOLOGY_NAME_MAX];    /* for --peers */
 	uint16_t port, peer_port, http_port;
+	uint16_t further_ports[FURTHER_PORTS]; /* 0 if the kind lacks that port */
 	bool is_witness, is_loopback;
 	bool is_selected; /* the present command is about this node */
 };
@@ -43,9 +65,9 @@ struct cluster_setup {
 const struct cluster_kind *cluster_kind_find(const char *name);
 
 /* Adds and selects the nodes in LIST, which has the syntax of --peers. Their default names differ
- * from all files in DIRECTORY. HTTP_PORT is the first dashboard port of each machine, or 0. */
-void setup_add_nodes(
-    struct cluster_setup *s, const char *list, uint16_t http_port, const char *directory);
+ * from all files in DIRECTORY. */
+void setup_add_nodes(struct cluster_setup *s, const char *list, const struct first_ports *wanted,
+    const char *directory);
 
 /* Adds the comma-separated NAMES. */
 void setup_add_aliases(struct cluster_setup *s, const char *names);
@@ -71,6 +93,9 @@ unsigned setup_megabytes(const struct cluster_setup *s, const struct setup_node 
  * of all nodes but EXCEPT, which may be NULL. */
 char *setup_peers(const struct cluster_setup *s);
 char *setup_addresses(const struct cluster_setup *s, const struct setup_node *except);
+
+/* Adds the further ports of NODE to OBJECT, and returns OBJECT. */
+json_t *setup_put_ports(json_t *object, const struct setup_node *node);
 
 /* Read or create SETUP_FILE in DIRECTORY. */
 void setup_load(struct cluster_setup *s, const char *directory);

@@ -10,8 +10,10 @@
 
 GROUP("Set up a secure cluster")
 COMMAND(init,      "init",   "cache HOST...",           1, 999, "write each node's files for a cache with TLS and users, and print how to start it")
-COMMAND(init,      "init",   "sessions HOST...",        1, 999, "the same for a durable Redis replacement whose keys expire after a day by default")
-COMMAND(init,      "init",   "queue HOST...",           1, 999, "the same for a durable Redis replacement that keeps its keys")
+COMMAND(init,      "init",   "sessions HOST...",        1, 999, "the same for a durable session store whose keys expire after a day by default")
+COMMAND(init,      "init",   "queue HOST...",           1, 999, "the same for a durable job queue, which keeps its keys and refuses flushes")
+COMMAND(init,      "init",   "redis HOST...",           1, 999, "the same for a durable Redis replacement in which each node is also a sentinel")
+COMMAND(init,      "init",   "redis-cluster HOST...",   1, 999, "the same for a durable, sharded replacement for Redis Cluster")
 COMMAND(init,      "init",   "add HOST...",             1, 999, "write the files for more nodes; a HOST is [NAME=]HOST[:PORT][@ZONE]")
 COMMAND(init,      "init",   "remove NAME...",          1, 999, "drop nodes from the files, and print how to remove them from the cluster")
 COMMAND(init,      "init",   "renew [NAME...]",         1, 999, "issue new certificates for some or all nodes, and print how to install them")

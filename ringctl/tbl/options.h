@@ -76,6 +76,8 @@ LONG_OPTION(ALIAS, "alias", "NAMES", "init",
     "init: more names for all certificates, such as a load balancer's; the URL has the first")
 LONG_OPTION(HTTP_PORT, "http-port", "PORT", "init",
     "init: the first port for dashboards and metrics on each machine (default: 9150)")
+LONG_OPTION(SENTINEL_PORT, "sentinel-port", "PORT", "init",
+    "init redis: the first sentinel port on each machine (default: 26379)")
 LONG_OPTION(CONSISTENT, "consistent", NULL, "backup export",
     "backup, export: get all items as of one moment, and pause writes if that requires it")
 LONG_OPTION(REPLACE, "replace", NULL, "restore",

@@ -100,12 +100,14 @@ static const char head[] =
 static const char setting_up[] =
     ".SH SETTING UP A CLUSTER\n"
     "\\fBinit\\fR writes a directory for each node, \\fIadmin\\fR with the CAs and the administrator's login, and \\fIapp\\fR with the application's URL and CA.\n"
-    "It contacts no machine, and prints the commands to run. It remembers the connection, unless another one is remembered.\n"
-    "\\fBinit add\\fR, \\fBremove\\fR and \\fBrenew\\fR keep the files that they replace in \\fIadmin/previous\\fR. To replace a node, add the new node first.\n"
+    "For \\fBredis\\fR, \\fIapp/sentinel.json\\fR lists the sentinels and the master name. For \\fBredis\\-cluster\\fR, \\fIapp/cluster.json\\fR lists the seed nodes.\n"
+    "\\fBinit\\fR contacts no machine, and prints the commands to run. It remembers the connection, unless another one is remembered.\n"
+    "\\fBinit add\\fR, \\fBremove\\fR and \\fBrenew\\fR rewrite those lists, and keep the files that they replace in \\fIadmin/previous\\fR. To replace a node, add the new node first.\n"
     ".PP\n"
     "A HOST has the form of ringcached's \\-\\-peers: [NAME=]HOST[:PORT][/PEER\\-PORT][@ZONE][*WEIGHT], followed by ! for a witness.\n"
     "Nodes on a loopback address take the next free ports, so \\fBinit cache localhost localhost localhost\\fR works on one machine.\n"
     "Without \\-\\-memory, such nodes and nodes that share a host get 256 MB, those of a cache 1024 MB, and durable nodes what fits their machine.\n"
+    "With \\fBredis\\-cluster\\fR, PORT is the cluster port, and the replica port follows it. If a replica, sentinel or HTTP port is taken on a machine, the node gets the next free one.\n"
     ".PP\n"
     "Each node's directory has the script \\fBstart\\fR. Run by root on a machine with ringcached.service, it installs and enables that service,\n"
     "unless the service has data or an edited configuration. Otherwise the node runs in its directory. See \\fBstart \\-\\-help\\fR.\n";

@@ -49,7 +49,7 @@ class Completion(unittest.TestCase):
         self.assertEqual(self.offers("--"), set(map(spelling, tables()["options"])))
         for name in names - {"help", "backup", "certs", "import", "export", "verify", "restore"}:
             table = tables(name)
-            subcommands = {match[0] for row in table["commands"] if (match := re.match(r"[a-z]+", row["arguments"]))}
+            subcommands = {match[0] for row in table["commands"] if (match := re.match(r"[a-z][a-z-]*", row["arguments"]))}
             files = {"my secret", "issued"} if name in ("backup", "restore") else set()
             self.assertEqual(self.offers(name, ""), subcommands | files, name)
         for name in names:

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The files that `ringctl init` writes, and what it refuses. init_hosts.py starts the nodes."""
+"""The files that `ringctl init` writes, and what it refuses. init_hosts.py and init_redis.py start the nodes."""
 
 import fcntl
 import json
@@ -86,15 +86,54 @@ class Init(unittest.TestCase):
 
     def test_mistakes_write_nothing(self):
         for words, message in (
-                ("cash a", "expected cache, sessions or queue"), ("cache", "list the hosts"), ("queue a b", "witness"),
+                ("cash a", "expected cache, sessions, queue, redis or redis-cluster"), ("cache", "list the hosts"), ("queue a b", "witness"),
                 ("cache a A.", "already has"), ("cache fd00::1 [fd00:0::1]", "already has"), ("cache a:1000 a:11000", "already has"),
                 ("cache x=a X=b", "two nodes have the name"), ("cache ops=a", "reserved"), ("cache ..=a", "invalid node name"),
                 ("cache a:60000", "peer port"), ("cache 0.0.0.0", "not a machine's"), ("cache 10.0.0.256", "not a valid host"),
                 ("cache a;b", "a;b"), ("cache me@10.0.0.1", "SSH user"), ("cache a localhost:1 --http-port=0", "--http-port"),
                 ("cache a!", "stores items"), ("cache a --memory=lots", "--memory"), ("cache a --alias=b:1", "--alias"),
+                ("redis a b", "witness"), ("redis a --sentinel-port=0", "invalid --sentinel-port"), ("queue a --sentinel-port=1", "only to"),
+                ("redis a:1 a:2 a:3 --sentinel-port=65534", "no Sentinel port is left"), ("redis-cluster a:65535/1", "no replica port is left"),
                 ("add a", "cannot find")):
             with self.subTest(words):
                 self.assert_refused(words, message)
+
+    def listed(self, result, key):
+        """The application's list, which must be the same in its file and in the RESULT."""
+        self.assertEqual(json.loads(Path(result["address_file"]).read_text()), result["addresses"])
+        return [(node["host"], node["port"]) for node in result["addresses"][key]]
+
+    def test_sentinel_ports_give_way_and_stay(self):
+        first = self.init("redis", "a", "a:16380", "fd00::3!", "--alias=lb")
+        self.assertEqual(self.listed(first, "sentinels"), [("a", 26379), ("a", 26381), ("fd00::3", 26379)])
+        self.assertIn("a:26379,a:26381,[fd00::3]:26379", first["hints"][0]["text"])
+        self.assert_refused("add a:26381", "redis2 already has")
+        self.assert_refused("renew --sentinel-port=1", "only to new nodes")
+        self.assertIn("26380 (peers), 26381 (Sentinel) and 9151", self.ringctl("init", "add", "b", "--sentinel-port=5000").stdout)
+        self.init("remove", "redis1")
+        self.init("renew")
+        last = self.init("add", "a:7000")
+        self.assertEqual(self.listed(last, "sentinels"), [("a", 26381), ("fd00::3", 26379), ("b", 5000), ("a", 26382)])
+        self.assert_valid(last)
+
+    def test_replica_ports_give_way_and_stay(self):
+        first = self.init("redis-cluster", "a:7000", "a:7001", "b", "c!")
+        self.assertEqual(self.listed(first, "nodes"), [("a", 7000), ("a", 7001), ("b", 6379)])
+        self.assertNotIn("one primary", str(first["hints"]))
+        self.assert_refused("add b:6380", "redis-cluster3 already has")
+        self.assertEqual(self.listed(self.init("remove", "redis-cluster1"), "nodes"), [("a", 7001), ("b", 6379)])
+        last = self.init("add", "d")
+        self.assertEqual([node["replica_port"] for node in last["nodes"]], [7003, 6380, 6380, 6380])
+        self.assert_valid(last)
+        nodes = self.init("redis-cluster", *3 * ["localhost"], "--dir=here")["nodes"]
+        self.assertEqual([node["replica_port"] - node["port"] for node in nodes], [1, 1, 1])
+
+    def test_other_kinds_have_no_further_ports(self):
+        result = self.init("queue", *HOSTS)
+        self.assertEqual(set(result), {"steps", "hints", "remembered_in", "url", "ca", "kind", "directory", "nodes"})
+        self.assertEqual(set(result["nodes"][0]), {"name", "host", "port", "peer_port", "http_port", "witness"})
+        self.assertEqual(set(json.loads((self.cluster / "admin/setup.json").read_text())["nodes"][0]), {"entry", "http_port"})
+        self.assertEqual(set(os.listdir(self.cluster / "app")), {"url", "password", "ca.pem"})
 
     @full_test
     def test_each_kind_has_the_options_of_the_checklist(self):
