@@ -11,6 +11,7 @@ SCRIPT_TESTS += \
 	t/ringctl/import_rdb.py \
 	t/ringctl/import_room.py \
 	t/ringctl/init_hosts.py \
+	t/ringctl/init_redis.py \
 	t/ringctl/test_init.py \
 	t/ringctl/promote.py \
 	t/ringctl/scale.py \
