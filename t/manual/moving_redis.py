@@ -93,7 +93,7 @@ def move_back(page):
 def move_securely(page):
     """The rules of the page's Redis user, and the permissions in doc/import.md, must be enough for each step."""
     title = "Use logins and TLS"
-    page.shell("ringctl unpause; ringctl config set disable-flush-all no" + USERS)
+    page.shell("ringctl unpause" + USERS)
     load = """FUNCTION LOAD $'#!lua name=lib\\nredis.register_function("f", function() return 1 end)'"""
     page.shell(("redis-cli -h 10.0.0.5 " if FULL else "cli ") + load)  # The full form imports the library.
     for block in page.take(title):
@@ -123,7 +123,7 @@ runner.require("/usr/bin/python3 -c 'import redis'", "redis-py")
 with runner.page("doc/from-redis.md") as opened:
     opened.shell(CERTIFICATES)
     opened.background(REDIS, on=OLD)
-    runner.init_quick_cluster(opened, "queue", alone=not FULL)  # Each node adds a TLS handshake to every command.
+    runner.init_quick_cluster(opened, "redis", alone=not FULL)  # Each node adds a TLS handshake to every command.
     wait_for_redis(opened, 6379)
     opened.shell(FILL)
     move_in(opened)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/redis-cluster.md: the files of `ringctl init` start a cluster with the profile, which gets another cluster's keys; --announce."""
+"""doc/redis-cluster.md: `ringctl init redis-cluster` starts a cluster, which gets another cluster's keys; --announce."""
 
 import runner
 

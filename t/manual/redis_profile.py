@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""doc/redis-profile.md: the queue of `ringctl init` outgrows its primary; protected mode; a redis.conf.
+"""doc/redis-profile.md: the cluster of `ringctl init redis` outgrows its primary; protected mode; a redis.conf.
 
-The examples of doc/queues.md that need that cluster run here too.
+The examples of doc/queues.md and client-failover.md that need that cluster run here too.
 """
 
 import runner
@@ -113,7 +113,9 @@ def stop_servers(page):
         server.wait()
 
 
-with runner.page("doc/redis-profile.md", "doc/queues.md#Keep every job through a failover", "doc/queues.md#No timeout takes a job") as opened:
+runner.require("/usr/bin/python3 -c 'import redis'", "python3-redis")
+with runner.page("doc/redis-profile.md", "doc/client-failover.md#Use Sentinel",
+                 "doc/queues.md#Keep every job through a failover", "doc/queues.md#No timeout takes a job") as opened:
     one_server(opened)
     protected_mode(opened)
     peers_ignore_protected_mode(opened)
@@ -121,8 +123,9 @@ with runner.page("doc/redis-profile.md", "doc/queues.md#Keep every job through a
     stop_servers(opened)
     with_password(opened)
     stop_servers(opened)
-    runner.init_quick_cluster(opened, "queue")
+    runner.init_quick_cluster(opened, "redis")
     opened.run("Start three nodes")
+    opened.run("Use Sentinel")
     opened.run("Keep every job through a failover")
     opened.run("No timeout takes a job")
     outgrow(opened)

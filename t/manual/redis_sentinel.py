@@ -5,6 +5,7 @@ import runner
 from forms import FULL
 from machines import testlib
 
+ADD_SENTINEL = "Add the sentinel port or master names"
 ADD_PORT = "Add the port to an existing cluster"
 
 
@@ -20,12 +21,14 @@ def protected_mode(page):
     assert ping(1, "10.0.0.4").startswith(b"-DENIED ")
 
 
-runner.require("/usr/bin/python3 -c 'import redis'", "python3-redis")
-with runner.page("doc/client-failover.md#Use Sentinel", "doc/redis-cluster.md#Add the port to an existing cluster") as opened:
+with runner.page("doc/client-failover.md#Add the sentinel port or master names",
+                 "doc/redis-cluster.md#Add the port to an existing cluster") as opened:
     runner.init_quick_cluster(opened, "queue")
     loop = opened.text(ADD_PORT)
     opened.shell(loop if FULL else loop.replace("ssh $host systemctl restart ringcached && ringctl wait", "true"))  # One rolling restart adds both.
-    opened.run("Use Sentinel")
+    opened.run(ADD_SENTINEL, 0, 1)
+    runner.follow(opened, "client-failover", "Use Sentinel", 0, 1)
+    opened.run(ADD_SENTINEL, 1)
     runner.follow(opened, "redis", "Connect a client", 0, 1)
     opened.run(ADD_PORT, 1)
     protected_mode(opened)
