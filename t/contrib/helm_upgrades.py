@@ -153,7 +153,18 @@ def fixed_values(helm, chance):
         refuse(helm, live, word, "Nothing was changed", **values)
     accept(helm, live, ring="native", fullnameOverride="cache-ringcache", replicas=2, config="# ring slots", tls={**TLS, "allowPlaintextPeers": True})
     accept(helm, live, ring="slots", upgradeChecks=False)
-    refuse(helm, running(helm, {"profile": "redis"}), "from single to sharded", profile="redis", ring="native")
+    refuse(helm, running(helm, {"profile": "redis"}), "from single to sharded", "sharded=true", profile="redis", ring="native")
+
+
+def one_value_shards(helm, chance):
+    pod, statefulset = running(helm, {"profile": "redis"})
+    for ring, values, other in ("native", {"sharded": True}, {"ring": "slots"}), ("slots", {"ring": "slots"}, {"sharded": True}):
+        refuse(helm, [pod, statefulset], "ringctl placement sharded --ring=" + ring, "ringcache/sharded=" + ring, profile="redis", **values)
+        done = [pod, {**statefulset, "metadata": {**statefulset["metadata"], "annotations": {"ringcache/sharded": ring}}}]
+        accept(helm, done, profile="redis", **values)
+        refuse(helm, done, "sharded on the ring " + ring, profile="redis", **other)
+    refuse(helm, [pod, statefulset], "0.6.0 or later", profile="redis", sharded=True, image={"tag": "0.5.0"})
+    refuse(helm, running(helm, {"profile": "redis", "sharded": True}), "from sharded to single", profile="redis")
 
 
 @full_story
@@ -206,5 +217,5 @@ def scaling(helm, chance):
 
 
 if __name__ == "__main__":
-    tell(__doc__, [secrets_are_kept, new_volumes, other_volumes, failed_steps_delete_nothing, fixed_values, other_secrets,
-                   way_back, shared_configuration, scaling])
+    tell(__doc__, [secrets_are_kept, new_volumes, other_volumes, failed_steps_delete_nothing, fixed_values, one_value_shards,
+                   other_secrets, way_back, shared_configuration, scaling])

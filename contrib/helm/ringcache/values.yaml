@@ -3,8 +3,11 @@
 # for cluster clients on ports 6379 and 6380. It cannot be changed after the installation.
 profile: cache
 # "slots" shards the keys by Redis' slots, so that cluster clients reach a key's primary directly.
-# If empty, the profile decides. It cannot be changed after the installation.
+# If empty, the profile decides. Once the keys are sharded, it cannot be changed.
 ring: ""
+# Spread the keys of the profile redis over all nodes, and keep those with one hash tag together.
+# If a release with a single primary gets this value or ring=slots, Helm prints the command that shards it.
+sharded: false
 # Number of nodes (pods). Automatic failover requires at least three. Pods that leave hand over their
 # items first. 0 stops the cluster and keeps its volumes.
 nodes: 3

@@ -19,6 +19,10 @@ no-protected-mode
 {{- with .Values.ring }}
 ring {{ . }}
 {{- end }}
+{{- if .Values.sharded }}
+placement sharded
+hash-tags
+{{- end }}
 {{- with get (include "ringcache.redisPorts" . | fromYaml) "redis-cluster" }}
 redis-cluster-port {{ . }}
 {{- end }}

@@ -31,8 +31,12 @@ t/kubernetes/cases_values.py runs the printed commands.
 {{- if and $change.pods (not $status.readyReplicas) (ne (get $status "currentRevision") (get $status "updateRevision")) -}}
 {{- $_ := set $change "running" dict -}}
 {{- end -}}
+{{- $wanted := $change.wanted -}}
+{{- $isSingle := deepEqual (get $change.running "placement") (list "single") -}}
+{{- $follows := and (eq (get $wanted "placement") "sharded") (eq (get $wanted "hash-tags") "yes") (has (get $wanted "ring") (list "native" "slots")) -}}
+{{- $_ := set $change "isSharding" (and $isSingle $follows (not (regexMatch "^v?0\\.[1-5]($|[^0-9])" (include "ringcache.tag" .)))) -}}
 {{- /* Volumes come last, so that nothing else is refused after the user has deleted the StatefulSet. */ -}}
-{{- range list "name" "layout" "durable" "tls" "ca" "secret" "backupVolume" "volumes" -}}
+{{- range list "name" "layout" "durable" "tls" "ca" "secret" "backupVolume" "sharding" "volumes" -}}
 {{- with include (print "ringcache.refusal." .) $change | trim -}}
 {{- $legend := ternary " CHART and VALUES stand for the chart and the values of this command, without --wait or --atomic." "" (contains "CHART" .) -}}
 {{- fail (printf "%s\n\nNothing was changed.%s" (include "ringcache.stopAtErrors" .) $legend) -}}
@@ -105,7 +109,9 @@ nameOverride and fullnameOverride cannot change in place: Helm would replace the
 
 {{- define "ringcache.refusal.layout" -}}
 {{- $changes := list -}}
-{{- range $key := list "profile" "ring" "ring-points" "placement" "hash-tags" "cluster-id" -}}
+{{- $keys := list "profile" "ring-points" "cluster-id" -}}
+{{- if not .isSharding }}{{ $keys = list "profile" "ring" "ring-points" "placement" "hash-tags" "cluster-id" }}{{ end -}}
+{{- range $key := $keys -}}
 {{- with get $.running $key -}}
 {{- if not (has (get $.wanted $key) .) -}}
 {{- $changes = append $changes (printf "%s cannot change in place from %s to %s" $key (first .) (get $.wanted $key)) -}}
@@ -114,8 +120,28 @@ nameOverride and fullnameOverride cannot change in place: Helm would replace the
 {{- end -}}
 {{- with first $changes -}}
 {{ . }}: all nodes must agree on it from the start.
-{{- if hasPrefix "placement" . }} With profile=redis, setting any ring shards the keys.{{ end }}
+{{- if hasPrefix "placement cannot change in place from single" . }} To shard the running release instead, set sharded=true, with an image of 0.6.0 or later.{{ end }}
 {{ include "ringcache.stepsToNewRelease" $ }}
+{{- end -}}
+{{- end }}
+
+{{/*
+`ringctl placement sharded` asks first and cannot be undone, so the chart never runs it. The pods keep
+their old configuration afterwards; an annotation records the ring that the cluster now has.
+*/}}
+{{- define "ringcache.refusal.sharding" -}}
+{{- $ring := .wanted.ring -}}
+{{- $done := dig "metadata" "annotations" "ringcache/sharded" "" .set -}}
+{{- if not .isSharding -}}
+{{- else if not $done -}}
+The release has a single primary, and a value alone does not shard it. These commands do, while clients keep running.
+If you have a job queue, add --group=DB to ringctl, with the queue's database:
+
+    {{ .kubectl }} exec -it {{ .name }}-0 -- ringctl placement sharded --ring={{ $ring }}
+    {{ .kubectl }} annotate statefulset {{ .name }} ringcache/sharded={{ $ring }}
+    {{ .upgrade }} VALUES
+{{- else if ne $done $ring -}}
+The cluster was sharded on the ring {{ $done }}, not {{ $ring }}. Set sharded=true and ring={{ $done }}.
 {{- end -}}
 {{- end }}
 
