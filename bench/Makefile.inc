@@ -104,6 +104,7 @@ EXTRA_DIST += \
 	bench/regions bench/region_cost.py bench/region_setup.py \
 	bench/setups.py \
 	bench/sharing bench/simulated_cores.py \
+	bench/sharding \
 	bench/shortcuts \
 	bench/slot_client.py bench/slot_clusters.py bench/slot_cost.py \
 	bench/strings \
