@@ -9,6 +9,7 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/plan/plan_impl.h \
 	server/resp/plan/plan_memory.c \
 	server/resp/plan/plan_replies.c \
+	server/resp/plan/plan_split.c \
 	server/resp/plan/portions.c \
 	server/resp/plan/receipt.c server/resp/plan/receipt.h \
 	server/resp/plan/receipt_impl.h \

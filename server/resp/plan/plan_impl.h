@@ -165,6 +165,11 @@ void plan_free(struct resp_plan *p);
 /* If this fails, so does the transaction. */
 bool plan_parse(struct resp_plan *p, const struct planned *command, struct stored_call *parsed);
 
+/* plan_split.c. A reply is valid until the next call. */
+void plan_split(struct resp_plan *p, const struct planned *command);
+struct slice plan_next_element(struct resp_plan *p, const struct planned *command);
+struct slice plan_join_counts(struct resp_plan *p, const struct planned *command);
+
 /* Whether a whole or split command of the round that has ended still lacks its reply; and the next
  * piece of that reply, which is the last one if p->elements is 0 afterwards. */
 bool plan_has_pieces(const struct resp_plan *p);
