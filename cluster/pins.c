@@ -173,21 +173,23 @@ continues(const struct pin *pin, const struct pin *before)
 	    slice_equal(pin->label, before->label);
 }
 
-/* Returns the pin for a range that HAS one pin and WANTS another. */
-typedef struct pin pin_rule(struct pin has, struct pin wants);
+/* Returns the pin for a range that HAS one pin and WANTS another. *MOVER is the node whose pins have
+ * changed in the ranges before, or 0. */
+typedef struct pin pin_rule(struct pin has, struct pin wants, uint64_t *mover);
 
 /* Applies RULE to each range in which neither list changes, and joins equal neighbours. */
 static void
 combine(struct slice pins, struct slice wanted, pin_rule *rule, struct buffer *out)
 {
 	struct pin open = no_pin;
+	uint64_t mover = 0;
 
 	for (uint64_t point = 0, end; point < RING_SPACE; point = end) {
 		struct pin has, next;
 
 		end = RING_SPACE;
 		has = pin_at(&pins, point, &end);
-		next = rule(has, pin_at(&wanted, point, &end));
+		next = rule(has, pin_at(&wanted, point, &end), &mover);
 		if (!continues(&next, &open)) {
 			if (open.node != 0)
 				pin_append(out, &open);
@@ -215,9 +217,8 @@ cancelled(struct pin has)
 }
 
 static struct pin
-step_rule(struct pin has, struct pin wants)
+stepped(struct pin has, struct pin wants)
 {
-	wants = cancelled(wants);
 	if (has.node == 0)
 		return wants.node == 0 ? no_pin : in_state(wants, PIN_ARRIVING);
 	if (has.node == wants.node)
@@ -225,9 +226,23 @@ step_rule(struct pin has, struct pin wants)
 	return has.state == PIN_SETTLED ? in_state(has, PIN_LEAVING) : no_pin;
 }
 
+/* A step changes the pins of one node. No node then both gains and gives up keys, which a cluster
+ * without voters needs for its handover (server/membership/epochs/release.h). */
 static struct pin
-edit_rule(struct pin has, struct pin wants)
+step_rule(struct pin has, struct pin wants, uint64_t *mover)
 {
+	const struct pin next = stepped(has, cancelled(wants));
+	const uint64_t node = has.node != 0 ? has.node : next.node;
+
+	if (*mover == 0 && !continues(&next, &has))
+		*mover = node;
+	return node == *mover ? next : has;
+}
+
+static struct pin
+edit_rule(struct pin has, struct pin wants, uint64_t *mover)
+{
+	(void)mover;
 	return cancelled(wants.state == PIN_SETTLED ? wants : has);
 }
 

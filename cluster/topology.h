@@ -233,6 +233,12 @@ topology_needs_0_6(const struct topology *t)
 	return topology_options(t)->pins.len > 0 || topology_options(t)->kept != 0;
 }
 
+static inline bool
+topology_same_pins(const struct topology *a, const struct topology *b)
+{
+	return slice_equal(topology_options(a)->pins, topology_options(b)->pins);
+}
+
 /* Returns how many pins have the node with this id. */
 unsigned topology_pins_of(const struct topology *t, uint64_t id);
 

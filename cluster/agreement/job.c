@@ -351,32 +351,31 @@ are_unmarked(const struct topology *t, const uint16_t *holders, unsigned n)
 	return true;
 }
 
-/* Whether D, which has the nodes of MAP, changes only ranges whose holders are all in their places.
+/* Whether NEXT, which has the nodes of NOW, changes only ranges whose holders are all in their places.
  * A range with a failed holder could otherwise lose its last replica. */
 static bool
-spares_degraded(const struct draft *d, const struct map *map)
+spares_degraded(const struct topology *now, const struct topology *next)
 {
-	struct topology *next;
-	bool spares = true;
-
-	if (topology_of_nodes(&next, &d->options, d->nodes, d->count) != TOPOLOGY_OK)
-		return false;
-	for (struct arcs arcs = arcs_of(map->topology, next); spares && arcs_next(&arcs);) {
+	for (struct arcs arcs = arcs_of(now, next); arcs_next(&arcs);) {
 		uint16_t before[TOPOLOGY_HOLDERS_MAX], after[TOPOLOGY_HOLDERS_MAX];
-		const unsigned had = topology_copies(map->topology, (uint32_t)arcs.begin, before);
+		const unsigned had = topology_copies(now, (uint32_t)arcs.begin, before);
 		const unsigned has = topology_copies(next, (uint32_t)arcs.begin, after);
 
-		if (had != has || memcmp(before, after, has * sizeof(after[0])) != 0)
-			spares = are_unmarked(next, before, had) && are_unmarked(next, after, has);
+		if (had == has && memcmp(before, after, has * sizeof(after[0])) == 0)
+			continue;
+		if (!are_unmarked(next, before, had) || !are_unmarked(next, after, has))
+			return false;
 	}
-	topology_free(&next);
-	return spares;
+	return true;
 }
 
 /* The step after the nodes are those of the goal. PINS gets the text that D then refers to. */
 static enum job_step
 place_keys(struct draft *d, const struct map *map, struct buffer *pins)
 {
+	enum job_step step = JOB_ENDS;
+	struct topology *next;
+
 	if (job_will_switch(map))
 		return switch_ring(d, map);
 	pins_step(d->options.pins, topology_options(map->job.goal)->pins, pins);
@@ -385,7 +384,13 @@ place_keys(struct draft *d, const struct map *map, struct buffer *pins)
 	if (slice_equal(buffer_bytes(pins), d->options.pins))
 		return JOB_ENDS;
 	d->options.pins = buffer_bytes(pins);
-	return spares_degraded(d, map) ? JOB_GOES_ON : JOB_WAITS;
+	if (topology_of_nodes(&next, &d->options, d->nodes, d->count) != TOPOLOGY_OK)
+		return JOB_WAITS;
+	/* NEXT lacks the pin of a node that has become a witness. */
+	if (!topology_same_pins(map->topology, next))
+		step = spares_degraded(map->topology, next) ? JOB_GOES_ON : JOB_WAITS;
+	topology_free(&next);
+	return step;
 }
 
 /* More copies are made first, and given up last. */
@@ -569,7 +574,7 @@ job_burdens(const struct topology *t, const struct topology *goal, uint64_t node
 	if (!topology_find_id(t, node, &index) || !owns(topology_node(t, index)))
 		return false;
 	if (has_nodes_of(t, goal))
-		return !slice_equal(topology_options(t)->pins, topology_options(goal)->pins);
+		return !topology_same_pins(t, goal);
 	for (unsigned i = 0; i < topology_count(t); i++)
 		if (i != index && owns(topology_node(t, i)) && !stays(topology_node(t, i), goal))
 			return true;

@@ -435,6 +435,10 @@ give_changed(const struct options *o, const struct arguments *a, enum status *st
 		check_readers(o, now, next);
 	room_check_goal(o, now, next);
 	steps = votes || o->force ? NULL : steps_new(o, a, now, next);
+	if (steps == NULL && strcmp(a->words[0], LIST_MOVE) == 0 && !topology_same_pins(now, next))
+		die(STATUS_REFUSED,
+		    "nothing was changed: the keys cannot be copied while a node is down or "
+		    "catching up; see ringctl status");
 	if (steps != NULL)
 		result = steps_run(steps, status);
 	else if (topology_digest(next) == topology_digest(now) && strcmp(a->words[0], "set") != 0)

@@ -109,6 +109,51 @@ check_ring(const struct options *o, const struct topology *t)
 		    ring_kind_name(topology_kind(t)));
 }
 
+/* The job would wait for such a node, and delay its re-replication meanwhile. */
+static void
+check_nodes(const struct topology *t)
+{
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const struct slice name = topology_node_name(t, i);
+
+		if (!topology_node(t, i)->eligible && !topology_node(t, i)->witness)
+			die(STATUS_REFUSED,
+			    REFUSED
+			    "node %.*s is down or drained. Bring it back or remove it first",
+			    (int)name.len, name.ptr);
+	}
+}
+
+/* A grouped database lies in one slot, whatever the slots of its keys are. */
+static void
+tell_databases(const struct options *o, const struct topology *t, const struct pin *pin)
+{
+	for (unsigned db = 0; db < KEY_LOW_DATABASES; db++) {
+		char name[KEY_NAME_MAX];
+		const uint32_t point = topology_point(t, key_encode(name, db, SLICE_LITERAL("k")));
+
+		if (topology_groups(t, db) && pin->first <= point && point <= pin->last &&
+		    option_text(o, OPTION_UNDO) == NULL)
+			(void)fprintf(
+			    stderr, "ringctl: this moves all of the grouped database %u\n", db);
+	}
+}
+
+/* Another change, such as ringctl rebalance, can have replaced the goal of the job. */
+static void
+check_is_done(const struct topology *t, const char *edit)
+{
+	struct topology *wanted = list_with_pins(t, edit);
+	struct buffer settled = {0};
+
+	pins_cancel(topology_options(t)->pins, &settled);
+	if (!slice_equal(buffer_bytes(&settled), topology_options(wanted)->pins))
+		die(STATUS_REFUSED,
+		    "another change has ended the move early; check with ringctl move, and repeat the command");
+	buffer_fini(&settled);
+	topology_free(&wanted);
+}
+
 /* Returns the id of the node NAME, which is to get keys. */
 static uint64_t
 check_target(const struct options *o, const struct topology *t, json_t *stats, const char *name)
@@ -117,8 +162,6 @@ check_target(const struct options *o, const struct topology *t, json_t *stats, c
 
 	if (node->witness)
 		die(STATUS_REFUSED, REFUSED "node %s is a witness, which stores no items", name);
-	if (!node->eligible)
-		die(STATUS_REFUSED, REFUSED "node %s is down or drained; see ringctl status", name);
 	/* A cluster with pins admits no older node. */
 	if (topology_options(t)->pins.len == 0)
 		check_all_upgraded(t, stats);
@@ -165,6 +208,8 @@ change(const struct options *o, const struct arguments *a, const struct topology
 		place_key(&pin, label, t, o->redis_db, slice_of_string(a->words[0]));
 	if (option_text(o, OPTION_UNDO) == NULL)
 		pin.node = check_target(o, t, stats, a->words[a->count - 1]);
+	check_nodes(t);
+	tell_databases(o, t, &pin);
 	pin_append(&edit, &pin);
 	buffer_put(&edit, "", 1);
 	words[1] = edit.data;
@@ -173,6 +218,8 @@ change(const struct options *o, const struct arguments *a, const struct topology
 		next = list_with_pins(t, edit.data);
 	else
 		json_decref(client_cluster_latest(o, &next));
+	if (*status == STATUS_OK && !o->no_wait)
+		check_is_done(next, edit.data);
 	(void)json_object_set_new(result, "moves", moves_describe(next));
 	topology_free(&next);
 	buffer_fini(&edit);

@@ -167,8 +167,7 @@ is_one_step(const struct topology *now, const struct topology *next)
 		if (before != NULL && before->weight != topology_node(next, i)->weight)
 			return false;
 	}
-	return slice_equal(topology_options(now)->pins, topology_options(next)->pins) &&
-	    changes_keep_owners(now, next);
+	return topology_same_pins(now, next) && changes_keep_owners(now, next);
 }
 
 /* Two processes with one name cannot both be members, so nothing can be copied between them. */
@@ -267,7 +266,8 @@ look(struct steps *s)
 	votes = cluster_votes(theirs, stats);
 	json_decref(stats);
 	if (topology_epoch(theirs) > topology_epoch(s->now)) {
-		if (!votes && !job_is_reached(theirs, s->now))
+		if (!votes &&
+		    !(job_is_reached(theirs, s->now) && topology_same_pins(theirs, s->now)))
 			die(STATUS_REFUSED, LIST_OVERTAKEN,
 			    (unsigned long long)topology_epoch(theirs));
 		topology_free(&s->now);
@@ -360,7 +360,7 @@ leave_to_voters(struct steps *s, const struct plan *plan, enum status *status)
 		keep_waiting(s, "the new nodes to catch up", &tell);
 		(void)look(s);
 	}
-	if (!job_is_reached(s->now, s->goal) ||
+	if (!job_is_reached(s->now, s->goal) || !topology_same_pins(s->now, s->goal) ||
 	    topology_digest(s->wanted) != topology_digest(s->goal))
 		return change_nodes(s->o, s->a, status);
 	return json_pack("{s:I, s:o, s:[], s:[], s:f, s:f}", "epoch",

@@ -53,7 +53,7 @@ OPTION('n', "dry-run", NULL, SOME,
     "config nodes replicas placement move rebalance failover promote prepare-stop restore import export",
     "show what the command would do, and change nothing")
 OPTION('f', "force", NULL, SOME,
-    "nodes replicas placement move failover prepare-stop shutdown upgrade kill-scripts flush-prefix backup restore import export users",
+    "nodes replicas placement failover prepare-stop shutdown upgrade kill-scripts flush-prefix backup restore import export users",
     "skip the safety checks, even if data would be lost")
 OPTION('y', "yes", NULL, SOME, "placement promote flush-all restore users",
     "accept the risk of a command that asks first, such as promote or flush-all")

@@ -77,6 +77,11 @@ pools_may_share(
 
 	if (pool == NULL || top == NULL)
 		return sharing_permits(&p->state.vote.sharing, before, next, why);
+	if (topology_options(top)->pins.len > 0) {
+		(void)snprintf(why, POOLS_WHY_SIZE,
+		    "a cluster with moved keys cannot share a pool; first run ringctl move --undo --all");
+		return false;
+	}
 	for (unsigned i = 0; i < topology_count(top); i++) {
 		const struct sharing_node *node = member(p, top, i);
 

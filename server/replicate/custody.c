@@ -428,7 +428,8 @@ custody_pass(struct replicate *r, const struct topology *from, const struct topo
 		    .drops = dropped == NULL,
 		    .is_unknown = dropped == NULL};
 
-		if (s == end)
+		/* The arc of a pin may have no sector's first point, and yet a whole database. */
+		if (s == end && !topology_needs_0_6(from))
 			continue;
 		change.holders = holders_of(c, to, &arc);
 		if (change.holders.has_self && dropped != NULL) {

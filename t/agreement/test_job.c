@@ -218,7 +218,8 @@ reach(struct cluster *c, const struct topology_options *options)
 	for (unsigned steps = 0; go_on(c); steps++)
 		cr_assert_lt(steps, STEPS);
 	cr_assert(job_is_reached(c->map->topology, goal));
-	cr_assert(slice_equal(topology_options(c->map->topology)->pins, topology_options(goal)->pins));
+	cr_assert(
+	    slice_equal(topology_options(c->map->topology)->pins, topology_options(goal)->pins));
 	topology_free(&goal);
 }
 
@@ -226,17 +227,23 @@ reach(struct cluster *c, const struct topology_options *options)
 Test(job, shards_a_single_primary)
 {
 	for (unsigned round = 0; round < 40; round++) {
+		const unsigned count = 4 + round % 4;
+		struct topology_node nodes[NODES];
 		struct topology_options options;
 		struct topology *t, *single;
 		struct cluster c;
 		struct map form;
 
 		begin(&c, 3, true);
-		t = any_list(&c, 3 + round % 4, 1);
+		t = any_list(&c, count, 1);
 		options = *topology_options(t);
-		options.kind = RING_SINGLE;
-		cr_assert_eq(topology_of_nodes(&single, &options, topology_nodes(t), 3 + round % 4),
-		    TOPOLOGY_OK);
+		options.kind = RING_SINGLE | RING_HASH_TAGS;
+		options.points = 0;
+		for (unsigned i = 0; i < count; i++) {
+			nodes[i] = *topology_node(t, i);
+			nodes[i].weight = 1;
+		}
+		cr_assert_eq(topology_of_nodes(&single, &options, nodes, count), TOPOLOGY_OK);
 		form = *c.map;
 		map_free(&c.map);
 		for (unsigned i = 0; i < topology_count(single); i++)

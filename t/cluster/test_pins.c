@@ -7,6 +7,7 @@
 
 #define CELLS      16u
 #define CELL_SHIFT 28
+#define STEPS_MAX  12u /* each of three nodes can leave, and one can arrive after each */
 #define HEAD       "ringcache-topology 1 1 test "
 #define TAIL       " 150 1 a=x:1#000000000000000a,b=x:2#000000000000000b,c=x:3#000000000000000c"
 
@@ -23,7 +24,7 @@ expect_cells(struct slice pins, const uint64_t wanted[CELLS])
 	cr_assert_arr_eq(found, wanted, sizeof(found));
 }
 
-Test(pins, four_steps_reach_any_edit)
+Test(pins, steps_reach_any_edit)
 {
 	uint64_t cells[CELLS] = {0};
 	struct buffer now = {0};
@@ -40,7 +41,7 @@ Test(pins, four_steps_reach_any_edit)
 
 		pin_append(&edit, &pin);
 		pins_edit(buffer_bytes(&now), buffer_bytes(&edit), &goal);
-		for (unsigned step = 0; step < 4; step++) {
+		for (unsigned step = 0; step < STEPS_MAX; step++) {
 			struct buffer next = {0}, cancelled = {0};
 
 			pins_step(buffer_bytes(&now), buffer_bytes(&goal), &next);
@@ -60,6 +61,19 @@ Test(pins, four_steps_reach_any_edit)
 	buffer_fini(&now);
 }
 
+Test(pins, a_step_changes_the_pins_of_one_node)
+{
+	struct buffer next = {0};
+
+	pins_step(
+	    SLICE_LITERAL("|00000001-00000001<000000000000000a|00000002-00000002<000000000000000b"
+			  "|00000003-00000003<000000000000000a"),
+	    SLICE_LITERAL(""), &next);
+	cr_assert(
+	    slice_equal(buffer_bytes(&next), SLICE_LITERAL("|00000002-00000002<000000000000000b")));
+	buffer_fini(&next);
+}
+
 Test(pins, a_label_has_no_separator_and_is_cut)
 {
 	const char long_key[200] = "k";
@@ -75,7 +89,8 @@ Test(pins, a_topology_has_only_valid_pins)
 {
 	static const char *const wrong[] = {
 	    HEAD "native|00000002-00000001=000000000000000a" TAIL,
-	    HEAD "native|00000001-00000005=000000000000000a|00000005-00000006=000000000000000b" TAIL,
+	    HEAD
+	    "native|00000001-00000005=000000000000000a|00000005-00000006=000000000000000b" TAIL,
 	    HEAD "native|00000001-00000001?000000000000000a" TAIL,
 	    HEAD "native|00000001-00000001=0a" TAIL,
 	    HEAD "native|" TAIL,
@@ -86,7 +101,8 @@ Test(pins, a_topology_has_only_valid_pins)
 	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
-		cr_assert_neq(topology_decode(&t, slice_of_string(wrong[i])), TOPOLOGY_OK, "%s", wrong[i]);
+		cr_assert_neq(
+		    topology_decode(&t, slice_of_string(wrong[i])), TOPOLOGY_OK, "%s", wrong[i]);
 	cr_assert_eq(topology_decode(&t,
 			 SLICE_LITERAL(HEAD "native|00000000-00000000=000000000000000bkey"
 					    "|00000001-ffffffff=000000000000000c" TAIL)),

@@ -54,7 +54,8 @@ def a_tag_moves_and_returns():
         restartable.wait_failover(others, target)
         restartable.expect(others, TAGGED, {b"value"})
         expect(cluster, "move", 0, "failed over to " + before[0])
-        expect(cluster, "move other " + target.name, REFUSED, "down or drained")
+        for words in "other " + others[0].name, "--undo --all":
+            expect(cluster, "move " + words, REFUSED, target.name + " is down or drained")
         voting.start(target)
         cluster.settle(KEYS + TAGGED, {b"value"})
         assert moves(cluster) == [("{hot}", target.name, target.name)]
@@ -123,14 +124,27 @@ def without_voters():
         cluster.ringctl("move", KEYS[0].decode(), target.name)
         assert cluster.holders(KEYS[0]) == [target.name]
         restartable.expect(cluster.nodes, KEYS, {b"value"})
+        cluster.ringctl("move", cluster.keys_of(target, among=KEYS[1:12])[0].decode(), next(node.name for node in cluster.nodes if node is not target))
+        assert cluster.ringctl("move", "--undo", "--all")["moves"] == []
+        restartable.expect(cluster.nodes, KEYS, {b"value"})
         expect(cluster, "move key nobody", USAGE, "nobody")
         expect(cluster, "move --slots 1-2 n0", REFUSED, "does not place keys by slot")
 
 
+def an_unreachable_holder_stops_a_move():
+    with restartable.Nodes(3, ["--failover=off"]) as cluster:
+        cluster.ringctl("move", "first", "n0")
+        primary, replica, other = cluster.by_role(b"key")
+        replica.kill()
+        done = cluster.run_ringctl("--wait=2", "move", "key", other.name, node=primary, status=None)
+        assert done.returncode != 0 and cluster.holders(b"key")[0] == primary.name, done.output
+
+
 def other_rings_are_refused():
-    for option, text in ("--placement=single", "placement sharded first"), ("--ring=ketama", "would not follow a move"):
+    for option, text in ("--placement=single", "placement sharded first"), ("--ring=libmemcached", "would not follow a move"):
         with restartable.Nodes(2, [option]) as cluster:
             assert text in grouping.ringctl(cluster, "move", "key", "n1")[1]
 
 
-voting.run([a_tag_moves_and_returns, slots_stay_moved_through_a_crash, kills_during_a_move, the_limit, without_voters, other_rings_are_refused], __doc__)
+voting.run([a_tag_moves_and_returns, slots_stay_moved_through_a_crash, kills_during_a_move, the_limit, without_voters,
+            an_unreachable_holder_stops_a_move, other_rings_are_refused], __doc__)

@@ -425,7 +425,7 @@ vet_start(struct cluster *cl, const struct settings *s, struct journal *journal,
 	if (s->sidecar)
 		return true;
 	if (lacks_option(s, cl->topology))
-		return fail(error, LACKS_OPTION);
+		return has_placement(s, cl->topology, error) && fail(error, LACKS_OPTION);
 	/* The journal itself stops a node that has lost the option, so a cache need not look. */
 	good = check_journal(&start, cl,
 	    s->durable || s->given[SETTING_durable] || profile_is_strict() ? journal : NULL);

@@ -44,16 +44,23 @@ is_ready_to_switch(const struct membership_thread *t)
 bool
 goal_stops_job(const struct membership_thread *t)
 {
+	const struct topology *now = t->cluster->topology;
 	struct topology *goal = NULL;
 	enum map_job_state state;
-	bool stops = true;
+	bool stops;
 	char *text;
 
-	if (!topology_is_single(t->cluster->topology))
+	if (topology_needs_0_6(now) || (!topology_is_single(now) && all_are_upgraded(t)))
 		return false;
 	(void)job_board_read(&t->cluster->job, &state, &text);
-	if (text != NULL && topology_decode(&goal, slice_of_string(text)) == TOPOLOGY_OK)
-		stops = topology_is_switch(t->cluster->topology, goal) && !is_ready_to_switch(t);
+	if (text == NULL)
+		return false;
+	if (topology_decode(&goal, slice_of_string(text)) != TOPOLOGY_OK)
+		stops = true;
+	else if (topology_is_switch(now, goal))
+		stops = !is_ready_to_switch(t);
+	else
+		stops = topology_needs_0_6(goal); /* an older node has come since the request */
 	topology_free(&goal);
 	free(text);
 	return stops;

@@ -422,9 +422,9 @@ SETTING(ring, RING, OWN, ACTS, 0, "ring", RING_NATIVE, 0, 0, "kind", "ring", NUL
 SETTING(ring_points, U32, OWN, ACTS, 0, "ring-points", 0, 0, 1000, "points", "ring_points", NULL,
     "virtual nodes per unit of weight on the native and slots rings; 0 uses the built-in number")
 SETTING(placement, PLACEMENT, OWN, ACTS, 0, "placement", PLACEMENT_SHARDED, 0, 0, "mode", "placement", NULL,
-    "which nodes hold the keys. It cannot be changed after the cluster is bootstrapped")
+    "which nodes hold the keys. After the cluster is bootstrapped, only ringctl placement sharded changes it")
 SETTING(hash_tags, BOOL, OWN, ACTS, 0, "hash-tags", false, 0, 0, "", "hash_tags", NULL,
-    "keep keys with the same {tag} on one node, also in Redis database 0 and for memcached clients. --ring=slots implies it. It cannot be changed after the cluster is bootstrapped")
+    "keep keys with the same {tag} on one node, also in Redis database 0 and for memcached clients. --ring=slots implies it. After the cluster is bootstrapped, only ringctl placement sharded turns it on")
 SETTING(replicas, U32, OWN, ACTS, 0, "replicas", 1, 0, 8, "replicas", "replicas", NULL,
     "number of replicas of each item, in addition to the primary")
 SETTING(read_replicas, BOOL, OWN, ACTS, 0, "read-replicas", false, 0, 0, "", "read_replicas", NULL,
