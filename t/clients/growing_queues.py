@@ -27,13 +27,9 @@ rq = need("rq", "python3-rq")
 processes = multiprocessing.get_context("fork")
 
 
-def work(port, stopping):
-    class Worker(rq.SimpleWorker):
-        def check_for_suspension(self, burst):
-            if stopping.is_set():
-                raise rq.worker.StopRequested()
+def work(port):
     queue = rq.Queue("jobs", connection=connect(port))
-    Worker([queue], connection=queue.connection, default_worker_ttl=16).work(logging_level="CRITICAL")
+    rq.SimpleWorker([queue], connection=queue.connection).work(logging_level="CRITICAL")
 
 
 def rq_runs_each_job_once():
@@ -48,9 +44,9 @@ def rq_runs_each_job_once():
             queue.enqueue("os.write", log.fileno(), b"%d\n" % len(jobs))
             jobs.append(len(jobs))
 
-        stopping, jobs = processes.Event(), []
+        jobs = []
         queue = rq.Queue("jobs", connection=connect(cluster.nodes[1].port))
-        workers = [processes.Process(target=work, args=(node.port, stopping), daemon=True) for node in cluster.nodes]
+        workers = [processes.Process(target=work, args=(node.port,), daemon=True) for node in cluster.nodes]
         for worker in workers:
             worker.start()
         with Load(cluster.nodes[2].port), concurrent.futures.ThreadPoolExecutor() as pool:
@@ -63,8 +59,8 @@ def rq_runs_each_job_once():
                 enqueue()
         testlib.wait_for(lambda: done() and queue.finished_job_registry.count == len(jobs), "all jobs")
         assert done() == jobs and queue.failed_job_registry.count == 0
-        stopping.set()
         for worker in workers:
+            worker.kill()
             worker.join()
         cluster.expect_warm()
 

@@ -12,7 +12,6 @@ an error, after which either value is right; transactions over several hash tags
 import concurrent.futures
 import itertools
 import threading
-import time
 
 import testlib
 from resp import Error, Resp
@@ -29,14 +28,12 @@ class Load:
         self.clients = [self.count, *([] if faults else [self.transact]), *([] if queue_db is None else [self.produce, self.consume])]
         self.turns = dict.fromkeys(self.clients, 0)
         self.possible = {key: {0} for key in COUNTERS}
-        self.pushed, self.popped, self.longest_wait = 0, [], 0.0
+        self.pushed, self.popped = 0, []
         self.over = threading.Event()
 
     def each_turn(self, client):
-        while not self.over.is_set():
-            began = time.monotonic()
+        while not self.over.wait(0.002):
             yield self.turns[client]
-            self.longest_wait = max(self.longest_wait, time.monotonic() - began)
             self.turns[client] += 1
 
     def connect(self, db):

@@ -70,13 +70,13 @@ def peers_ignore_protected_mode(page):
 
 
 def outgrow(page):
-    """The passwords have changed since `init`, and must be the current ones afterwards. Node c has the lines of `init add`."""
+    """The passwords have changed since `init`, and must be the current ones afterwards."""
     for user in "app", "ops":
         page.shell(f"openssl rand -hex 20 | ringctl users password {user}")
-    page.shell("ssh 10.0.0.3 \"sed -i 's/^node .*/node c=10.0.0.3:6379/; s/^peers .*/join 10.0.0.1/' /etc/ringcached.conf\"")
     page.shell("cli -n 1 LPUSH jobs waiting")
-    runner.add_backup_service(page)
+    page.shell("cli MSET one 1 two 2")
     page.run("Outgrow one primary")
+    page.run("Move a key or slots")
     assert page.shell("cli -n 1 RPOP jobs").strip() == "waiting"
     assert page.shell("cli -h 10.0.0.3 MGET one two").split() == ["1", "2"]
     if FULL:
@@ -114,7 +114,7 @@ def stop_servers(page):
 
 
 runner.require("/usr/bin/python3 -c 'import redis'", "python3-redis")
-with runner.page("doc/redis-profile.md", "doc/client-failover.md#Use Sentinel",
+with runner.page("doc/redis-profile.md", "doc/placement.md", "doc/client-failover.md#Use Sentinel",
                  "doc/queues.md#Keep every job through a failover", "doc/queues.md#No timeout takes a job") as opened:
     one_server(opened)
     protected_mode(opened)

@@ -10,6 +10,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import durable_nodes  # noqa: E402
 import grouping  # noqa: E402
+import journaled  # noqa: E402
 import redis_nodes  # noqa: E402
 import restartable  # noqa: E402
 import testlib  # noqa: E402
@@ -20,6 +21,7 @@ from forms import full_story, sized  # noqa: E402
 from grouping import expect  # noqa: E402
 from resp import Error, Resp  # noqa: E402
 from restartable import KEYS  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 SINGLE = "--placement=single"
 SHARD = "placement", "sharded", "--yes"
@@ -27,7 +29,7 @@ REFUSED, USAGE = 1, 2
 
 
 def ring(node):
-    return node.stats("node")["topology"].split(" ")[3].split("/")[-1].split(":")[0]
+    return node.stats("node")["topology"].split(" ")[4].split("/")[-1]
 
 
 def is_sharded(node):
@@ -136,6 +138,28 @@ def kills():
         kill_during_the_job(*case)
 
 
+@full_story
+def history_stays():
+    """restore --until reaches a time on each side of the switch."""
+    def end_second():
+        second = int(time.time())
+        time.sleep(second + 1.01 - time.time())
+        return second
+
+    with durable_nodes.Nodes(3, [SINGLE, DURABLE, "--sync=always", "--journal-retain=3600"]) as cluster, testlib.ringcached(["-m", "16"]) as target:
+        end_second()
+        moments = [(end_second(), cluster.model)]
+        cluster.ringctl(*SHARD)
+        cluster.change()
+        moments.append((end_second(), cluster.model))
+        cluster.change()
+        end_second()
+        cluster.change()
+        for second, model in moments:
+            run_ringctl("restore", "--replace", "--yes", "--until", second, *map(cluster.data_dir, cluster.nodes), at=target.port)
+            assert journaled.values(target, KEYS) == model
+
+
 def restart_with(cluster, sharded):
     """The first SHARDED nodes get the new options, and the others the old ones."""
     for number, node in enumerate(cluster.nodes):
@@ -184,4 +208,4 @@ def a_cache_restarts_node_by_node():
 
 
 voting.run([a_cache_is_sharded_under_load, waiting_clients_follow, refusals, kills, the_old_configuration_still_starts,
-            all_nodes_crash_during_the_job, a_cache_restarts_node_by_node], __doc__)
+            history_stays, all_nodes_crash_during_the_job, a_cache_restarts_node_by_node], __doc__)

@@ -12,7 +12,7 @@ import testlib
 import voting
 from grouping import expect, ringctl
 
-OLD = release.server("0.5.0")
+OLD, NEW = release.server("0.5.0"), testlib.ringcached_path()
 SINGLE, SHARDED = ["--placement=single"], ["--placement=sharded", "--hash-tags"]
 
 
@@ -26,9 +26,9 @@ def there_and_back():
     with durable_nodes.Nodes(3, [*SINGLE, durable_nodes.DURABLE], program=OLD) as cluster:
         a, b, c = cluster.nodes
         for node in a, b:
-            replace(cluster, node, None, SINGLE)
+            replace(cluster, node, NEW, SINGLE)
         expect(cluster, "placement sharded --yes", 1, "n2")
-        replace(cluster, c, None, SINGLE)
+        replace(cluster, c, NEW, SINGLE)
         testlib.wait_for(lambda: ringctl(cluster, "placement", "sharded", "--yes")[0] == 0, "the switch")
         cluster.change()
         cluster.ringctl("move", "key:1", "n2")
