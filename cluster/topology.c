@@ -402,9 +402,14 @@ make_draft(struct topology *t, const struct topology_options *options, struct sl
 static bool
 read_masks(struct slice text, struct topology_options *options)
 {
-	return number_parse_u32(cut_at(&text, ':'), &options->grouped) &&
-	    number_parse_u32(cut_at(&text, ':'), &options->paused) &&
-	    (text.len == 0 || number_parse_u32(text, &options->kept));
+	if (!number_parse_u32(cut_at(&text, ':'), &options->grouped))
+		return false;
+	if (number_parse_u32(text, &options->paused))
+		return true;
+	if (!number_parse_u32(cut_at(&text, ':'), &options->paused) ||
+	    !number_parse_u32(text, &options->kept))
+		return false;
+	return options->kept != 0 && (options->kept & ~options->grouped) == 0;
 }
 
 static bool

@@ -168,7 +168,8 @@ Test(key_encode, a_grouped_database_moves_no_other_key)
 
 Test(key_encode, a_topology_groups_only_databases_1_to_15)
 {
-	static const char *const masks[] = {"65534:2", "1:0", "0:1", "65536:0", "2", "2:", "2:0:0"};
+	static const char *const masks[] = {
+	    "65534:2", "1:0", "0:1", "65536:0", "2", "2:", "2:0:0", "2:0:", "2:0:4", "1:0:1"};
 
 	for (size_t i = 0; i < sizeof(masks) / sizeof(masks[0]); i++) {
 		struct topology *t;
