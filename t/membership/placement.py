@@ -17,7 +17,7 @@ import testlib  # noqa: E402
 import voting  # noqa: E402
 from checked_load import Load  # noqa: E402
 from durable_nodes import DURABLE  # noqa: E402
-from forms import full_story, sized  # noqa: E402
+from forms import FULL, full_story, sized  # noqa: E402
 from grouping import expect  # noqa: E402
 from resp import Error, Resp  # noqa: E402
 from restartable import KEYS  # noqa: E402
@@ -60,6 +60,7 @@ def a_cache_is_sharded_under_load():
         expect(cluster, "placement single", REFUSED, "cannot return")
 
 
+@full_story
 def waiting_clients_follow():
     """Each kind of client state is on keys that get every primary."""
     names = [key.decode() for key in KEYS[:12]]
@@ -178,9 +179,10 @@ def the_old_configuration_still_starts():
             expect_spread(cluster)
             assert grouping.settings(cluster) == {"0"}
         cluster.nodes[2].wait_output("--placement")
-        cluster.wait_member(cluster.join(cluster.nodes[0]))
-        expect_spread(cluster)
-        cluster.expect_warm()
+        if FULL:
+            cluster.wait_member(cluster.join(cluster.nodes[0]))
+            expect_spread(cluster)
+            cluster.expect_warm()
 
 
 @full_story

@@ -160,7 +160,7 @@ class UnusedOptions(unittest.TestCase):
             ask(server, "set", "k", "v")
             for words in (["flush-prefix", "k"], ["del", "k"], ["set", "k", "new"]):
                 self.assertEqual(refusal("--redis-db=2", *words),
-                                 "ringctl: --redis-db applies only to ringctl ring, get, flush-all, restore, import, export and verify\n")
+                                 "ringctl: --redis-db applies only to ringctl ring, move, get, flush-all, restore, import, export and verify\n")
             self.assertIn("--redis-db requires a KEY", refusal("--redis-db=2", "ring"))
             self.assertIn("--config applies only to commands that connect", refusal("--config", os.devnull, "help"))
             for option in ("--parallel=4", "--source-tls", "--source-hash=ketama", "--source-user=x", "--source-key=x"):
