@@ -19,12 +19,13 @@ from resp import Error, Resp
 DB = 2
 COUNTERS = ["counter:%d" % n for n in range(24)]
 PARTS = ["part:%d" % n for n in range(6)]
-SCRIPT = "local found = {} for i, key in ipairs(ARGV) do found[i] = redis.call('INCR', key) end return found"
+DECLARED = "return {%s}" % ", ".join("redis.call('INCR', KEYS[%d])" % (n + 1) for n in range(len(PARTS))), len(PARTS)
+UNDECLARED = "local found = {} for i, key in ipairs(ARGV) do found[i] = redis.call('INCR', key) end return found", 0
 
 
 class Load:
-    def __init__(self, port, queue_db=None, faults=False):
-        self.port, self.queue_db, self.faults = port, queue_db, faults
+    def __init__(self, port, queue_db=None, faults=False, script=DECLARED):
+        self.port, self.queue_db, self.faults, self.script = port, queue_db, faults, script
         self.clients = [self.count, *([] if faults else [self.transact]), *([] if queue_db is None else [self.produce, self.consume])]
         self.turns = dict.fromkeys(self.clients, 0)
         self.possible = {key: {0} for key in COUNTERS}
@@ -55,7 +56,7 @@ class Load:
     def transact(self):
         with self.connect(DB) as c:
             for turn in self.each_turn(self.transact):
-                replies = c.pipeline([("MULTI",), *(("INCR", key) for key in PARTS), ("EXEC",), ("EVAL", SCRIPT, 0, *PARTS)])
+                replies = c.pipeline([("MULTI",), *(("INCR", key) for key in PARTS), ("EXEC",), ("EVAL", *self.script, *PARTS)])
                 assert replies[-2:] == [[2 * turn + n] * len(PARTS) for n in (1, 2)], (turn, replies)
 
     def produce(self):

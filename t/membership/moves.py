@@ -105,6 +105,13 @@ def kills_during_a_move():
 
 
 @full_story
+def undeclared_keys_move_under_a_script():
+    with restartable.Nodes(4, ["--hash-tags", "--scripts"]) as cluster, Load(cluster.nodes[0].port, script=checked_load.UNDECLARED):
+        for turn in range(20):
+            cluster.ringctl("move", "-D", str(checked_load.DB), checked_load.PARTS[turn % 6], "n%d" % (turn % 4))
+
+
+@full_story
 def the_limit():
     with restartable.Nodes(3, [restartable.STATE_DIR]) as cluster:
         restartable.write(cluster.nodes[0], KEYS, b"value")
@@ -147,4 +154,4 @@ def other_rings_are_refused():
 
 
 voting.run([a_tag_moves_and_returns, slots_stay_moved_through_a_crash, kills_during_a_move, the_limit, without_voters,
-            an_unreachable_holder_stops_a_move, other_rings_are_refused], __doc__)
+            undeclared_keys_move_under_a_script, an_unreachable_holder_stops_a_move, other_rings_are_refused], __doc__)
