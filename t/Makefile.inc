@@ -239,7 +239,7 @@ check-old-releases:
 # Left out: scripts that start no server, run it under gdb, or choose for themselves who speaks TLS.
 TLS_DIRECTORIES = wire diff exec stats consistency clients cluster link replicate forward keeper membership hostile
 NOT_WITH_TLS = t/cluster/nutcracker.py t/keeper/etcd_client.py t/exec/probes.py t/link/link.py t/link/tls.py \
-	t/link/secured.py t/link/slow_handshake.py t/clients/smart_clients.py
+	t/link/secured.py t/link/slow_handshake.py t/clients/smart_clients.py t/membership/stale_dns.py
 check-tls:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter-out $(NOT_WITH_TLS),$(filter $(TLS_DIRECTORIES:%=t/%/%),$(SCRIPT_TESTS))))
 # The scripts that start a cluster, for RINGCACHED_MODE (t/lib/modes.py). Three start theirs through another script.

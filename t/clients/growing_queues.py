@@ -67,7 +67,8 @@ def rq_runs_each_job_once():
 
 def a_cluster_client_follows_slots():
     def count():
-        with contextlib.closing(redis.RedisCluster("127.0.0.1", ports[0].cluster)) as client:
+        tls = {"ssl": True, "ssl_ca_certs": testlib.certificate()} if testlib.SPEAKS_TLS else {}
+        with contextlib.closing(redis.RedisCluster("127.0.0.1", ports[0].cluster, **tls)) as client:
             while not over.is_set():
                 assert [client.incr("key:%d" % n) for n in range(30)] == [len(rounds) + 1] * 30
                 rounds.append(client.get_node_from_key("key:1").port)

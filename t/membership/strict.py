@@ -35,7 +35,7 @@ class Release(testcluster.Nodes):
         self.readiness = "strict"
 
     def start(self, i, *options):
-        self.launch(i, "--join=" + self.address_of(0), "--http=notls:127.0.0.1:%d" % self.http_ports[i], *options,
+        self.launch(i, "--join=" + self.address_of(0), "--http=%s127.0.0.1:%d" % ("" if testlib.SPEAKS_TLS else "notls:", self.http_ports[i]), *options,
                     environment={"RINGCACHED_READINESS": self.readiness})
 
     def replace(self, i, *options):
