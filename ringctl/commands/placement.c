@@ -199,7 +199,6 @@ placement_ask(const struct options *o, const struct topology *goal)
 	    "  - A write with several keys can get an error in a failover, instead of running once.\n"
 	    "  - Writes to different primaries can survive a failover in any order.\n"
 	    "  - A script that uses undeclared keys locks its database on all nodes, and is slower.\n"
-	    "    A handover of keys can interrupt such a script, also during this command.\n"
 	    "Sentinel and cluster clients may be sent to another master.\n"
 	    "A backup is one point in time only with --consistent.\n",
 	    stderr);

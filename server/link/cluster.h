@@ -157,6 +157,7 @@ struct cluster {
 	uint32_t release_patience; /* atomic: ms for transactions that have written; 0 = refuse */
 	uint64_t
 	    transactions_held_until; /* atomic, as monotonic_ms: see membership/epochs/blocker.h */
+	uint64_t wide_held_until; /* the same for scripts that may use any key: see txn/drain.c */
 
 	/* Atomic; the cluster's thread sets it before it publishes the topology of that epoch, which this node has made. */
 	uint64_t made;

@@ -5,6 +5,7 @@ server_txn_libtxn_a_SOURCES = \
 	server/txn/branch.c server/txn/branch.h \
 	server/txn/budget.c server/txn/budget.h \
 	server/txn/flush.h \
+	server/txn/further.c \
 	server/txn/host.c \
 	server/txn/impl.h \
 	server/txn/deputy.c \

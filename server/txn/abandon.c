@@ -20,7 +20,7 @@ txn_must_go_on(const struct txn *t)
 static bool
 must_run_to_end(const struct txn *t, const struct part *here)
 {
-	if (t->phase == PHASE_GROW)
+	if (t->phase == PHASE_GROW || t->phase == PHASE_GROW_LATER)
 		return true;
 	if (t->phase != PHASE_RUN && t->phase != PHASE_LAST_ROUND)
 		return false;

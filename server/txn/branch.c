@@ -101,7 +101,7 @@ branch_answer(struct branch *b, enum verdict verdict)
 {
 	if ((verdict == VERDICT_OK || verdict == VERDICT_SPREAD) && b->lost_reply)
 		verdict = VERDICT_REPLY_LOST;
-	if (verdict == VERDICT_OK && !(b->asked & ASK_END))
+	if ((verdict == VERDICT_OK && !(b->asked & ASK_END)) || verdict == VERDICT_NOT_NOW)
 		b->state = BRANCH_HOLDING;
 	else
 		branch_unlock(b);
@@ -599,10 +599,18 @@ branch_open(struct branch *b)
 static void
 begin(struct branch *b)
 {
-	const bool is_usable = owns_keys(b) && (b->state == BRANCH_NEW || are_local(b, b->wanted));
+	const bool is_first = b->state == BRANCH_NEW;
+	const bool lacks_further = !is_first && !are_local(b, b->wanted);
 
+	if (b->worker->cluster != NULL && (b->asked & ASK_GROW))
+		b->worker->cluster->txn->grown_at = link_now(b->worker);
+	if (lacks_further && !b->is_for_older && !(b->asked & ASK_END)) {
+		branch_drop_wanted(b);
+		branch_answer(b, VERDICT_NOT_NOW);
+		return;
+	}
 	/* Further keys may be locked while the branch is paused. */
-	if (!is_usable && (b->state == BRANCH_NEW || !branch_awaits_vote(b))) {
+	if ((!owns_keys(b) || lacks_further) && (is_first || !branch_awaits_vote(b))) {
 		branch_answer(b, VERDICT_MOVED);
 		return;
 	}

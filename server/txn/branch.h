@@ -132,6 +132,7 @@ struct branch {
 	uint64_t position;  /* of the replication backlog before its first step */
 	uint64_t locked_at; /* of the journal, when it got its last keys; only in a cluster */
 	bool is_forwarded;  /* see struct txn_forwarded */
+	bool is_for_older;  /* the coordinator's release does not know VERDICT_NOT_NOW */
 	bool has_popped;    /* one of its replies had outq.is_kept */
 	const struct link
 	    *sidecar;      /* the coordinator's, if that is a sidecar; valid in branch_take */
@@ -207,6 +208,9 @@ void branch_unlock(struct branch *b);
 void branch_open(struct branch *b);
 struct store_lock *branch_spare_locks(struct branch *b, size_t n);
 void branch_add_keys(struct branch *b, struct slice keys);
+
+/* message.c: B forgets the keys of the ASK_GROW that it has just read. */
+void branch_drop_wanted(struct branch *b);
 
 /* Takes the next key off KEYS, without hashing it. False after the last, or if it is malformed. */
 bool branch_take_name(struct slice *keys, struct branch_key *k);

@@ -1,4 +1,6 @@
 /* server/txn/drain.c: lets the transactions of a worker end before its keys move; see txn.h. */
+#include <sys/param.h>
+
 #include "base/monotonic.h"
 #include "server/txn/impl.h"
 
@@ -10,6 +12,10 @@
 
 /* A node that loses its quorum after a release gets no next topology. Its clients then get errors. */
 #define HOLD_MS 3000u
+
+/* A drain expects further keys if the last ones came within RECENT_MS, until none has for QUIET_MS. */
+#define RECENT_MS 2000u
+#define QUIET_MS  20u
 
 static bool
 holds_keys(const struct branch *b)
@@ -28,15 +34,44 @@ txn_has_writing_branch(const struct worker *w)
 	return false;
 }
 
+void
+txn_hold_wide(struct worker *w)
+{
+	store_relaxed(&w->cluster->cluster->wide_held_until, monotonic_ms() + TXN_DRAIN_MS);
+}
+
+/* A script can hold keys on one node, and wait for a key that another one has released. If the change
+ * needs the release of both, the voters give it up, and the next script would do the same. So a node
+ * that scripts reach has all nodes hold back new ones, and lets the running one arrive. */
+static void
+begin_drain(struct worker *w)
+{
+	const struct topology *topology = w->cluster->topology;
+	struct txn_worker *tw = w->cluster->txn;
+
+	tw->draining = link_now(w);
+	if (tw->grown_at == 0 || tw->draining - tw->grown_at >= RECENT_MS ||
+	    topology_is_single(topology)) {
+		tw->grown_at = 0;
+		return;
+	}
+	tw->grown_at = tw->draining;
+	txn_hold_wide(w);
+	for (unsigned i = 0; i < topology_count(topology); i++)
+		if (i != w->cluster->self)
+			txn_tell(w, topology_node(topology, i)->id, TXN_RELEASE, TXN_DRAINS);
+}
+
 enum txn_drain
 txn_drain(struct worker *w, uint64_t patience_ms, char name[TXN_NAME_MAX])
 {
 	struct txn_worker *tw = w->cluster->txn;
 	const struct branch *b, *writer = NULL;
-	bool any = false;
+	bool any;
 
 	if (tw->draining == 0)
-		tw->draining = link_now(w);
+		begin_drain(w);
+	any = tw->grown_at != 0 && link_now(w) - tw->grown_at < QUIET_MS;
 	TAILQ_FOREACH(b, &tw->branches, entry) {
 		any |= holds_keys(b);
 		if (writer == NULL && holds_keys(b) && b->ops->has_written(b))
@@ -108,6 +143,8 @@ branch_delays_move(const struct branch *b)
 	    b->steps.len > 0)
 		return false;
 	held_until = load_relaxed(&cw->cluster->transactions_held_until);
+	if ((b->uses & USE_GUARD) && (b->uses & USE_WIDE))
+		held_until = MAX(held_until, load_relaxed(&cw->cluster->wide_held_until));
 	return cw->txn->draining != 0 || (unlikely(held_until != 0) && monotonic_ms() < held_until);
 }
 

@@ -31,6 +31,10 @@ enum {
 	TXN_ANNOUNCES = TXN_RELEASE | TXN_MORE,
 };
 
+/* With TXN_RELEASE, in place of a number: the sender is about to release keys (drain.c). Older
+ * releases ignore it, because no transaction has that number. */
+#define TXN_DRAINS 0u
+
 #define TXN_CHAINS 1024u
 
 /* A worker's part, in a cluster. */
@@ -45,6 +49,7 @@ struct txn_worker {
 	/* As a primary. */
 	TAILQ_HEAD(, branch) branches;
 	uint64_t draining; /* since when txn_drain waits, as link_now; 0 = it does not */
+	uint64_t grown_at; /* when a branch last got ASK_GROW, likewise */
 	LIST_HEAD(, peer_branch) all_peers;
 	LIST_HEAD(, peer_branch) peers[TXN_CHAINS];  /* by number */
 	LIST_HEAD(, peer_watch) watches[TXN_CHAINS]; /* likewise */
@@ -92,11 +97,14 @@ void watch_add_node(struct txn_watch *watch, uint64_t node_id);
 
 /* ---------------------------------------------------------------- txn.c and part.c */
 
+enum key_state { KEY_WANTED, KEY_ASKED, KEY_HELD };
+
 struct txn_key {
 	uint32_t at; /* in txn.names */
 	uint8_t len;
 	uint8_t use; /* enum key_use */
 	uint16_t part;
+	uint8_t state; /* enum key_state; only for the keys from txn.locked on */
 };
 
 struct part {
@@ -110,6 +118,7 @@ struct part {
 	bool holds;      /* the primary has granted the locks */
 	bool asked;      /* the verdict on its message is to come */
 	bool has_kit;    /* txn_lock_at_once has made its branch */
+	bool is_unused;  /* it was made for further keys, and has locked none */
 	bool writes;
 	enum verdict verdict;
 
@@ -204,12 +213,14 @@ struct txn_tearing {
 
 /* Only in a cluster. */
 struct txn_times {
-	uint64_t deadline;  /* for another start, as link_now */
-	uint64_t begun;     /* when it asked for its first lock, on the system's clock */
-	uint64_t kept;      /* when the primaries last heard of it, likewise */
-	uint64_t asked_at;  /* since when it waits for peers, as monotonic_us; or 0 */
-	uint64_t waited_us; /* see txn_waited_us */
-	uint32_t tick;      /* the last one that has seen it */
+	uint64_t deadline;      /* for another start, as link_now */
+	uint64_t begun;         /* when it asked for its first lock, on the system's clock */
+	uint64_t kept;          /* when the primaries last heard of it, likewise */
+	uint64_t asked_at;      /* since when it waits for peers, as monotonic_us; or 0 */
+	uint64_t waited_us;     /* see txn_waited_us */
+	uint64_t further_until; /* the end of its wait in PHASE_GROW_LATER, as link_now; or 0 */
+	uint64_t epoch;         /* the last one in which its parts were its keys' primaries */
+	uint32_t tick;          /* the last one that has seen it */
 };
 
 /* The last failure. It stays when the transaction starts again. */
@@ -255,7 +266,7 @@ struct txn {
 	struct txn_failure failure;
 
 	/* About its keys. */
-	size_t locked; /* so many have been asked for */
+	size_t locked; /* so many belong to its first messages, or are held */
 	struct txn_scope scope;
 	struct txn_index index;
 	struct txn_tearing tearing;
@@ -354,7 +365,7 @@ bool txn_end_delay(struct txn *t);
 /* A part of T has got its verdict. T may be freed after this. */
 void txn_on_verdict(struct txn *t);
 
-/* Sends the heartbeats of T, or starts it again if it is paused. T may be freed after this. */
+/* Sends the heartbeats of T, and lets it go on if it waits for a tick. T may be freed after this. */
 void txn_on_tick(struct txn *t);
 
 /* Makes room for the N parts of T, which the caller initializes, and if it MAY_GROW for one on each
@@ -372,7 +383,7 @@ enum outcome_kind parts_make(struct txn *t, bool *retry);
  * and returns true. */
 bool parts_choose_host(struct txn *t);
 
-/* parts_make for the keys from t->locked on, which join the present parts or get new ones. */
+/* parts_make for the keys that T lacks, which join the present parts or get new ones. */
 enum outcome_kind parts_extend(struct txn *t, bool *retry);
 
 /* Releases and frees them. */
@@ -435,14 +446,29 @@ void txn_add_guards(struct txn *t);
 /* The part with the guard of a database, or NULL. */
 struct part *txn_wide_part(const struct txn *t);
 
-/* Asks for some or all of the keys from t->locked on, which have their parts. */
-void txn_lock_further(struct txn *t);
-
 /* Runs the transaction in the message that B has read. B answers now or later. */
 void txn_host(struct branch *b);
 
 /* drain.c: ends the hold of txn_drain_own if no topology has come in time. */
 void txn_drain_tick(struct worker *w);
+
+/* drain.c: takes TXN_DRAINS from another node. */
+void txn_hold_wide(struct worker *w);
+
+/* ---------------------------------------------------------------- further.c */
+
+/* Asks for some or all of the keys that T lacks, which have their parts. */
+void further_ask(struct txn *t);
+
+/* All parts that were asked have their verdict. Advances t->locked if T has all keys now. */
+void further_note_verdicts(struct txn *t);
+
+/* T has not got a further key, because of t->failure.why. If it may RETRY and cannot start again,
+ * enters PHASE_GROW_LATER and returns true. False also if it has lost a lock, or waited too long. */
+bool further_postpone(struct txn *t, bool retry);
+
+/* Whether a key that T has locked has another primary now. */
+bool further_has_lost_keys(struct txn *t);
 
 /* ---------------------------------------------------------------- deputy.c */
 

@@ -86,6 +86,16 @@ branch_add_keys(struct branch *b, struct slice keys)
 	b->lost_reply |= b->all_keys.failed;
 }
 
+void
+branch_drop_wanted(struct branch *b)
+{
+	ASSERT(b->state == BRANCH_HOLDING && (b->asked & ASK_GROW));
+	if (!b->all_keys.failed)
+		b->keys.len = b->all_keys.len -= b->wanted.len;
+	b->wanted.len = b->wanted_count = 0;
+	b->writes = b->is_gated;
+}
+
 bool
 branch_read_later(struct branch *b)
 {

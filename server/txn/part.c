@@ -155,6 +155,8 @@ route_keys(struct txn *t, size_t from, bool used[TOPOLOGY_NODES_MAX], bool *retr
 		const bool exists = node < topology_count(topology);
 		enum outcome_kind refusal = OUTCOME_OK;
 
+		if (t->parts != NULL && keys[i].state == KEY_HELD)
+			continue;
 		progress_add(ROUTE_WORK);
 		if (found != ROUTE_LOCAL && (!exists || !used[node]))
 			refusal = node_refusal(t, node, retry);
@@ -315,9 +317,11 @@ parts_extend(struct txn *t, bool *retry)
 
 	for (size_t i = t->locked; refusal == OUTCOME_OK && i < txn_key_count(t); i++) {
 		struct txn_key *key = txn_key_at(t, i);
-		struct part *p = part_of_node(t, key->part);
+		struct part *p;
 
-		if (p == NULL)
+		if (key->state == KEY_HELD)
+			continue;
+		if ((p = part_of_node(t, key->part)) == NULL)
 			return OUTCOME_PEER_CHANGING;
 		key->part = (uint16_t)(p - t->parts);
 		p->writes |= key->use & USE_WRITES;
@@ -475,7 +479,10 @@ part_conclude(struct part *p, enum verdict verdict)
 	p->verdict = verdict;
 	if (unlikely(verdict != VERDICT_OK))
 		part_log_verdict(p);
-	p->holds = verdict == VERDICT_OK && !(p->flags & ASK_END);
+	if (unlikely(verdict == VERDICT_NOT_NOW))
+		p->verdict = VERDICT_MOVED;
+	if (likely(verdict != VERDICT_NOT_NOW) || !(p->flags & ASK_GROW))
+		p->holds = verdict == VERDICT_OK && !(p->flags & ASK_END);
 	if (!p->holds && !p->is_here && is_from_primary(verdict))
 		p->has_branch = false;
 	if (!p->holds)

@@ -222,11 +222,11 @@ extend_replies(struct branch *b, size_t n)
 	return p;
 }
 
-/* Other primaries may have written, even if this one has not. */
+/* Other primaries may have written, even if this one has not, or has only a guard. */
 static bool
 has_written(const struct branch *b)
 {
-	return b->writes;
+	return b->writes || b->is_open;
 }
 
 static void
@@ -260,6 +260,7 @@ branch_new(struct link *l, uint64_t number)
 	branch_init(&pb->branch, link_worker(l), &ops, &pb->share);
 	outq_init(&pb->replies);
 	pb->branch.sidecar = link_role(l) == HANDSHAKE_SIDECAR ? l : NULL;
+	pb->branch.is_for_older = link_version(l) < FRAME_VERSION_0_6;
 	pb->link = l;
 	pb->branch.wait.claim.pipeline = l;
 	pb->number = number;
@@ -319,6 +320,9 @@ txn_on_frame(struct link *l, const struct frame *frame)
 			watch_free(watch);
 		return true;
 	}
+	if (frame->flags == TXN_RELEASE && number == TXN_DRAINS &&
+	    link_role(l) != HANDSHAKE_SIDECAR)
+		txn_hold_wide(link_worker(l));
 	pb = branch_find(l, number);
 	if (frame->flags == TXN_ANNOUNCES)
 		return pb == NULL || branch_announce(&pb->branch, bytes);

@@ -155,11 +155,17 @@ worst_part(const struct txn *t)
 }
 
 static void
-fail_for(struct txn *t, const struct part *p)
+note_failure(struct txn *t, const struct part *p)
 {
 	t->failure.why = (struct outcome){
 	    .kind = verdict_outcome(p->verdict), .peer = txn_node_name(t->worker, p->node_id)};
 	t->failure.verdict = p->verdict;
+}
+
+static void
+fail_for(struct txn *t, const struct part *p)
+{
+	note_failure(t, p);
 	t->failure.was_declined |= p->verdict == VERDICT_DECLINED;
 	if (p->verdict == VERDICT_DECLINED && txn_may_start_again(t))
 		start_again(t, "the host has declined");
@@ -211,23 +217,37 @@ lacks_memory(const struct txn *t)
 	return failed;
 }
 
-/* T has keys that are not locked. A guard that comes late can deadlock, unless T starts again. */
 static void
-grow(struct txn *t)
+lock_further(struct txn *t)
 {
 	bool retry = true;
 	enum outcome_kind refusal;
 
+	if (further_has_lost_keys(t)) {
+		retry_or_fail(t, OUTCOME_PEER_CHANGING, true);
+		return;
+	}
+	if ((refusal = parts_extend(t, &retry)) == OUTCOME_OK) {
+		further_ask(t);
+		return;
+	}
+	t->failure.why.kind = refusal;
+	if (!further_postpone(t, retry))
+		retry_or_fail(t, refusal, retry);
+}
+
+/* T has keys that are not locked. A guard that comes late can deadlock, unless T starts again. */
+static void
+grow(struct txn *t)
+{
 	if (!txn_check_groups(t))
 		retry_or_fail(t, OUTCOME_UNGROUPED, false);
 	else if (t->scope.has_widened && txn_may_start_again(t))
 		start_again(t, "a further key needs a guard");
 	else if (txn_is_on_sidecar(t))
 		retry_or_fail(t, OUTCOME_NOT_PERMITTED, false);
-	else if ((refusal = parts_extend(t, &retry)) != OUTCOME_OK)
-		retry_or_fail(t, refusal, retry);
 	else
-		txn_lock_further(t);
+		lock_further(t);
 }
 
 /* Other nodes are asked first, so that this one's steps do not delay theirs. */
@@ -256,7 +276,7 @@ send_round(struct txn *t, bool is_last)
 		txn_announce(t);
 	for (int here = 0; here <= 1; here++)
 		for (struct part *p = t->parts; p < t->parts + t->part_count; p++)
-			if (p->is_here == here && (p->steps > 0 || is_last))
+			if (p->is_here == here && (p->steps > 0 || is_last) && !p->is_unused)
 				part_ask(p, is_last ? last : 0);
 }
 
@@ -354,9 +374,24 @@ after_round(struct txn *t)
 	else if (t->kind == KIND_INTERACTIVE && has_lapsed(t))
 		retry_or_fail(t, OUTCOME_LOCKS_EXPIRED, true);
 	else if (t->locked < txn_key_count(t))
-		txn_lock_further(t);
+		lock_further(t);
 	else
 		run_round(t);
+}
+
+static void
+after_growing(struct txn *t)
+{
+	const struct part *worst = worst_part(t);
+
+	further_note_verdicts(t);
+	if (likely(worst->verdict == VERDICT_OK)) {
+		after_round(t);
+		return;
+	}
+	note_failure(t, worst);
+	if (!further_postpone(t, true))
+		fail_for(t, worst);
 }
 
 /* ---------------------------------------------------------------- locking */
@@ -561,7 +596,10 @@ begin(struct txn *t)
 	txn_set_writing(t, false);
 	t->round = 0;
 	t->lapsed = false;
-	t->times.begun = t->times.kept = t->worker->cluster != NULL ? clock_of(t->worker) : 0;
+	if (t->worker->cluster != NULL) {
+		t->times.begun = t->times.kept = clock_of(t->worker);
+		t->times.epoch = topology_epoch(t->worker->cluster->topology);
+	}
 	if (choose_host(t))
 		t->role = ROLE_GUEST;
 	else if (t->role == ROLE_GUEST)
@@ -596,12 +634,15 @@ advance(struct txn *t)
 	case PHASE_FILL:
 		fill_step(t);
 		break;
-	case PHASE_RUN:
 	case PHASE_GROW:
+		after_growing(t);
+		break;
+	case PHASE_RUN:
 	case PHASE_LAST_ROUND:
 		after_round(t);
 		break;
 	case PHASE_PAUSED:
+	case PHASE_GROW_LATER:
 	case PHASE_OVER:
 		return false;
 	case PHASE_NEW:
@@ -631,8 +672,8 @@ txn_on_tick(struct txn *t)
 	if (txn_end_delay(t))
 		worker_queue_turn(t->worker, t->conn);
 	keep_locks(t);
-	if (t->phase == PHASE_PAUSED) {
-		txn_enter(t, PHASE_ROUTE);
+	if (t->phase == PHASE_PAUSED || t->phase == PHASE_GROW_LATER) {
+		txn_enter(t, t->phase == PHASE_PAUSED ? PHASE_ROUTE : PHASE_GROW);
 		txn_on_verdict(t);
 	}
 }

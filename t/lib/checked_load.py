@@ -24,8 +24,8 @@ UNDECLARED = "local found = {} for i, key in ipairs(ARGV) do found[i] = redis.ca
 
 
 class Load:
-    def __init__(self, port, queue_db=None, faults=False, script=DECLARED):
-        self.port, self.queue_db, self.faults, self.script = port, queue_db, faults, script
+    def __init__(self, port, queue_db=None, faults=False):
+        self.port, self.queue_db, self.faults = port, queue_db, faults
         self.clients = [self.count, *([] if faults else [self.transact]), *([] if queue_db is None else [self.produce, self.consume])]
         self.turns = dict.fromkeys(self.clients, 0)
         self.possible = {key: {0} for key in COUNTERS}
@@ -56,8 +56,9 @@ class Load:
     def transact(self):
         with self.connect(DB) as c:
             for turn in self.each_turn(self.transact):
-                replies = c.pipeline([("MULTI",), *(("INCR", key) for key in PARTS), ("EXEC",), ("EVAL", *self.script, *PARTS)])
-                assert replies[-2:] == [[2 * turn + n] * len(PARTS) for n in (1, 2)], (turn, replies)
+                scripts = [("EVAL", *script, *PARTS) for script in (DECLARED, UNDECLARED)]
+                replies = c.pipeline([("MULTI",), *(("INCR", key) for key in PARTS), ("EXEC",), *scripts])
+                assert replies[-3:] == [[3 * turn + n] * len(PARTS) for n in (1, 2, 3)], (turn, replies)
 
     def produce(self):
         with self.connect(self.queue_db) as c:

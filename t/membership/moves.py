@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 """`ringctl move` gives a key or some slots a chosen primary, which lasts through failovers and restarts until it is undone."""
 
+import concurrent.futures
 import os
 import sys
+import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
@@ -17,6 +19,7 @@ from checked_load import Load  # noqa: E402
 from durable_nodes import DURABLE  # noqa: E402
 from forms import full_story, sized  # noqa: E402
 from grouping import expect  # noqa: E402
+from resp import Resp  # noqa: E402
 from restartable import KEYS  # noqa: E402
 
 REFUSED, USAGE = 1, 2
@@ -106,9 +109,37 @@ def kills_during_a_move():
 
 @full_story
 def undeclared_keys_move_under_a_script():
-    with restartable.Nodes(4, ["--hash-tags", "--scripts"]) as cluster, Load(cluster.nodes[0].port, script=checked_load.UNDECLARED):
+    with restartable.Nodes(4, ["--hash-tags", "--scripts"]) as cluster, Load(cluster.nodes[0].port):
         for turn in range(20):
             cluster.ringctl("move", "-D", str(checked_load.DB), checked_load.PARTS[turn % 6], "n%d" % (turn % 4))
+
+
+@full_story
+def failbacks_under_scripts_that_never_pause():
+    """In a failback several nodes release keys, and some script always holds keys on all of them."""
+    keys = ["wide:%d" % n for n in range(40)]
+    over = threading.Event()
+
+    def run_scripts(node):
+        count = 0
+        with Resp(node.port) as c:
+            while not over.is_set():
+                reply = c.call("EVAL", *checked_load.UNDECLARED, *keys)
+                assert reply == reply[:1] * len(keys), reply
+                count += 1
+        return count
+
+    with restartable.Nodes(4, ["--hash-tags", "--scripts"]) as cluster, concurrent.futures.ThreadPoolExecutor(3) as pool:
+        runs = [pool.submit(run_scripts, node) for node in cluster.nodes[:3]]
+        try:
+            for node in cluster.nodes * 2:
+                cluster.ringctl("failover", node.name)
+                cluster.ringctl("failover", "--back", node.name)
+        finally:
+            over.set()
+        total = sum(run.result() for run in runs)
+        with Resp(cluster.nodes[0].port) as c:
+            assert {int(value) for value in c.call("MGET", *keys)} == {total}
 
 
 @full_story
@@ -154,4 +185,4 @@ def other_rings_are_refused():
 
 
 voting.run([a_tag_moves_and_returns, slots_stay_moved_through_a_crash, kills_during_a_move, the_limit, without_voters,
-            undeclared_keys_move_under_a_script, an_unreachable_holder_stops_a_move, other_rings_are_refused], __doc__)
+            undeclared_keys_move_under_a_script, failbacks_under_scripts_that_never_pause, an_unreachable_holder_stops_a_move, other_rings_are_refused], __doc__)

@@ -24,7 +24,7 @@ EXTRA_DIST += t/resp/diff_commands.py t/resp/diff_replies.py t/resp/diff_structu
 
 CRITERION_UNIT += t/resp/test_multi t/resp/test_transfers t/resp/test_replica_room
 CRITERION_UNIT += t/resp/test_short_multi
-CRITERION_UNIT += t/resp/test_txn_failures
+CRITERION_UNIT += t/resp/test_further_keys t/resp/test_txn_failures
 t_resp_test_txn_failures_LDFLAGS = $(WRAP_ALLOCATORS) -Wl,--wrap=pool_take,--wrap=tsearch
 SCRIPT_TESTS += t/resp/transfers.py t/resp/receipts.py t/resp/shared_syncs.py t/resp/slow_pops.py t/resp/whole_blocks.py
 SCRIPT_TESTS += t/resp/freed_receipts.py t/resp/sharded_receipts.py

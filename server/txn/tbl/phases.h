@@ -33,10 +33,14 @@ PHASE(LOCK_WAIT,  TO(LOCK_FIRST) | TO(LOCK_WAIT) | TO(CONFIRM) | TO(RUN) | TO_EX
 PHASE(CONFIRM,    TO(RUN) | TO_EXITS)
 
 /* It plans a round, or waits for a round after which the locks stay. */
-PHASE(RUN,        TO(RUN) | TO(GROW) | TO(RESTART) | TO(FILL) | TO(LAST_ROUND) | TO_EXITS)
+PHASE(RUN,        TO(RUN) | TO(GROW) | TO(GROW_LATER) | TO(RESTART) | TO(FILL) | TO(LAST_ROUND) |
+                  TO_EXITS)
 
 /* Between two rounds, it locks further keys. */
-PHASE(GROW,       TO(GROW) | TO(RUN) | TO_EXITS)
+PHASE(GROW,       TO(GROW) | TO(GROW_LATER) | TO(RUN) | TO_EXITS)
+
+/* It has written, and no node can lock a further key. It keeps its locks until the next tick. */
+PHASE(GROW_LATER, TO(GROW) | TO(OVER))
 
 /* The planner has called txn_start_again, and has yet to return. */
 PHASE(RESTART,    TO(ROUTE) | TO(OVER))

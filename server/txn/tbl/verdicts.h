@@ -40,6 +40,9 @@ VERDICT(UNGROUPED,        UNGROUPED,        false, false)
 VERDICT(STRAYED,          UNGROUPED,        false, true)
 VERDICT(DROPPED,          PEER_CHANGING,    false, false)
 
+/* Since release 0.6.0: MOVED for the further keys alone. The branch keeps its earlier locks. */
+VERDICT(NOT_NOW,          PEER_CHANGING,    true,  false)
+
 /* The coordinator finds these itself. */
 VERDICT(UNSENT,           PEER_DOWN,        true,  false)
 VERDICT(LOST,             PEER_SILENT,      true,  true)
