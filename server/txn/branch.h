@@ -39,7 +39,7 @@
 #define WATCH_SKIPS_VALUES UINT64_MAX
 
 enum key_use {
-	USE_WRITES = 1,
+	USE_WRITES = 1, /* of a guard, since FRAME_VERSION_0_6: see branch.guards_writes */
 	USE_WATCH = 2,
 	USE_CHECK = 4,
 	USE_GUARD = 8,      /* see open.c */
@@ -52,7 +52,8 @@ enum key_use {
 
 struct branch_key {
 	struct store_key key;
-	unsigned use;
+	unsigned use; /* a guard's has no USE_WRITES */
+	bool guards_writes;
 	uint64_t place;
 };
 
@@ -131,6 +132,7 @@ struct branch {
 	bool writes;        /* some of its keys are to be written */
 	uint64_t position;  /* of the replication backlog before its first step */
 	uint64_t locked_at; /* of the journal, when it got its last keys; only in a cluster */
+	bool guards_writes; /* it has the guard of a transaction that may write any key */
 	bool is_forwarded;  /* see struct txn_forwarded */
 	bool is_for_older;  /* the coordinator's release does not know VERDICT_NOT_NOW */
 	bool has_popped;    /* one of its replies had outq.is_kept */

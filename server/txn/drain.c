@@ -13,9 +13,9 @@
 /* A node that loses its quorum after a release gets no next topology. Its clients then get errors. */
 #define HOLD_MS 3000u
 
-/* A drain expects further keys if the last ones came within RECENT_MS, until none has for QUIET_MS. */
+/* A drain expects further keys if the last ones came within RECENT_MS, and waits EXPECT_MS. */
 #define RECENT_MS 2000u
-#define QUIET_MS  20u
+#define EXPECT_MS 20u
 
 static bool
 holds_keys(const struct branch *b)
@@ -40,22 +40,16 @@ txn_hold_wide(struct worker *w)
 	store_relaxed(&w->cluster->cluster->wide_held_until, monotonic_ms() + TXN_DRAIN_MS);
 }
 
-/* A script can hold keys on one node, and wait for a key that another one has released. If the change
- * needs the release of both, the voters give it up, and the next script would do the same. So a node
- * that scripts reach has all nodes hold back new ones, and lets the running one arrive. */
-static void
-begin_drain(struct worker *w)
+void
+txn_drain_announce(struct worker *w)
 {
 	const struct topology *topology = w->cluster->topology;
 	struct txn_worker *tw = w->cluster->txn;
 
-	tw->draining = link_now(w);
-	if (tw->grown_at == 0 || tw->draining - tw->grown_at >= RECENT_MS ||
-	    topology_is_single(topology)) {
-		tw->grown_at = 0;
+	if (tw->draining != 0 || tw->grown_at == 0 || link_now(w) - tw->grown_at >= RECENT_MS ||
+	    topology_is_single(topology))
 		return;
-	}
-	tw->grown_at = tw->draining;
+	tw->expects_until = link_now(w) + EXPECT_MS;
 	txn_hold_wide(w);
 	for (unsigned i = 0; i < topology_count(topology); i++)
 		if (i != w->cluster->self)
@@ -67,11 +61,10 @@ txn_drain(struct worker *w, uint64_t patience_ms, char name[TXN_NAME_MAX])
 {
 	struct txn_worker *tw = w->cluster->txn;
 	const struct branch *b, *writer = NULL;
-	bool any;
+	bool any = link_now(w) < tw->expects_until;
 
 	if (tw->draining == 0)
-		begin_drain(w);
-	any = tw->grown_at != 0 && link_now(w) - tw->grown_at < QUIET_MS;
+		tw->draining = link_now(w);
 	TAILQ_FOREACH(b, &tw->branches, entry) {
 		any |= holds_keys(b);
 		if (writer == NULL && holds_keys(b) && b->ops->has_written(b))

@@ -56,9 +56,12 @@ further_note_verdicts(struct txn *t)
 	for (size_t i = t->locked; i < txn_key_count(t); i++) {
 		struct txn_key *key = txn_key_at(t, i);
 
-		if (key->state == KEY_ASKED)
-			key->state =
-			    t->parts[key->part].verdict == VERDICT_OK ? KEY_HELD : KEY_WANTED;
+		if (key->state == KEY_ASKED && t->parts[key->part].verdict != VERDICT_OK) {
+			key->state = KEY_WANTED;
+		} else if (key->state == KEY_ASKED) {
+			key->state = KEY_HELD;
+			t->parts[key->part].writes |= key->use & USE_WRITES;
+		}
 		lacks_any |= key->state == KEY_WANTED;
 		lacks_due |= is_due(t, key);
 	}

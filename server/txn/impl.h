@@ -48,8 +48,9 @@ struct txn_worker {
 
 	/* As a primary. */
 	TAILQ_HEAD(, branch) branches;
-	uint64_t draining; /* since when txn_drain waits, as link_now; 0 = it does not */
-	uint64_t grown_at; /* when a branch last got ASK_GROW, likewise */
+	uint64_t draining;      /* since when txn_drain waits, as link_now; 0 = it does not */
+	uint64_t grown_at;      /* when a branch last got ASK_GROW, likewise */
+	uint64_t expects_until; /* see txn_drain_announce, likewise */
 	LIST_HEAD(, peer_branch) all_peers;
 	LIST_HEAD(, peer_branch) peers[TXN_CHAINS];  /* by number */
 	LIST_HEAD(, peer_watch) watches[TXN_CHAINS]; /* likewise */

@@ -13,6 +13,9 @@ branch_take_name(struct slice *keys, struct branch_key *k)
 	if (len == 0 || len > STORE_KEY_MAX || keys->len - 2 < len)
 		return false;
 	k->use = (unsigned char)keys->ptr[0];
+	k->guards_writes = (k->use & USE_GUARD) && (k->use & USE_WRITES);
+	if (k->guards_writes)
+		k->use &= ~(unsigned)USE_WRITES;
 	k->key = (struct store_key){.data = keys->ptr + 2, .len = (uint16_t)len};
 	slice_advance(keys, 2 + len);
 	return !(k->use & (USE_WATCH | USE_CHECK)) || slice_take_u64(keys, &k->place);
@@ -70,6 +73,7 @@ read_keys(struct branch *b)
 		if (!branch_take_name(&keys, &k))
 			return false;
 		b->uses |= k.use;
+		b->guards_writes |= k.guards_writes;
 	}
 	b->is_gated = b->writes;
 	b->writes |= b->uses & USE_WRITES;

@@ -324,7 +324,6 @@ parts_extend(struct txn *t, bool *retry)
 		if ((p = part_of_node(t, key->part)) == NULL)
 			return OUTCOME_PEER_CHANGING;
 		key->part = (uint16_t)(p - t->parts);
-		p->writes |= key->use & USE_WRITES;
 	}
 	return refusal;
 }
@@ -372,6 +371,18 @@ part_begin_keys(struct part *p)
 	return buffer_begin_counted(&p->message);
 }
 
+/* An older release would apply the rules of a write to the guard. */
+static bool
+marks_guards(const struct part *p)
+{
+	const struct link *l;
+
+	if (p->is_here || !p->txn->options.writes_all || p->txn->role == ROLE_GUEST)
+		return false;
+	l = link_of(p->txn->worker, p->node_id);
+	return l != NULL && link_version(l) >= FRAME_VERSION_0_6;
+}
+
 void
 part_write_key(struct part *part, size_t number, unsigned use)
 {
@@ -382,6 +393,8 @@ part_write_key(struct part *part, size_t number, unsigned use)
 
 	if (p == NULL)
 		return;
+	if ((key->use & USE_GUARD) && marks_guards(part))
+		use |= USE_WRITES;
 	p[0] = (char)(key->use | use | (t->scope.reach != TXN_CLOSED ? USE_OPEN : 0) |
 	    (t->options.needs_room && t->round == 0 && (key->use & USE_WRITES) ? USE_ADDS : 0));
 	p[1] = (char)key->len;

@@ -226,7 +226,7 @@ extend_replies(struct branch *b, size_t n)
 static bool
 has_written(const struct branch *b)
 {
-	return b->writes || b->is_open;
+	return b->writes || b->guards_writes;
 }
 
 static void

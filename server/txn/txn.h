@@ -368,6 +368,12 @@ enum txn_drain { TXN_DRAIN_WAITS, TXN_DRAIN_DONE, TXN_DRAIN_BLOCKED };
  * description. New ones wait meanwhile. Call it until it no longer waits, or cancel it. */
 enum txn_drain txn_drain(struct worker *w, uint64_t patience_ms, char name[TXN_NAME_MAX]);
 
+/* Call it before txn_drain if W gives keys away. A script can hold keys on one node, and wait for a key
+ * that another one has released. If the change needs the release of both, the voters give it up, and
+ * the next script would do the same. So if scripts have reached W lately, all nodes hold back new ones
+ * for TXN_DRAIN_MS, and the drain gives the running one time to arrive. */
+void txn_drain_announce(struct worker *w);
+
 /* Before a switch (topology_is_switch), whose ring has other guards and receipts: waits in the same
  * way until W coordinates no transaction of its clients. txn_may_start is false from the first call
  * until txn_drain_cancel, so a client's next transaction is planned for the new ring. */

@@ -65,6 +65,7 @@ start(void)
 		node = primary_of(node_worker(&t->ns, A)->cluster->topology, key);
 		(void)stpcpy(primary_of(next, key) == node ? stays[node] : moves[node], key);
 	}
+	cr_assert_eq(primary_of(next, TXN_GUARD_NAME "{}"), B);
 	topology_free(&next);
 	me = talk_client(t, A);
 	other = talk_client(t, A);
@@ -85,14 +86,14 @@ take_next(unsigned node)
 	node_take(&t->ns, node, next_topology());
 }
 
-/* The script writes FIRST, and then wants a key that B no longer has, and A does not have yet. */
+/* The script writes FIRST, and then wants a key that C no longer has, and A does not have yet. */
 static void
 start_waiting(const char *first)
 {
 	const struct txn *txn = NULL;
 
-	take_next(B);
-	talk_ask(me, INCR_ALL "%s %s %s", first, moves[B], stays[A]);
+	take_next(C);
+	talk_ask(me, INCR_ALL "%s %s %s", first, moves[C], stays[A]);
 	for (unsigned i = 0; txn == NULL || txn->times.further_until == 0; i++) {
 		cr_assert(i < TALK_TURNS && me->received.len == 0, "the script does not wait: %.*s",
 		    (int)me->received.len, me->received.bytes);
@@ -105,7 +106,7 @@ static void
 expect_values(const char *first, const char *of_first, const char *of_others)
 {
 	turns(100);
-	talk_ask(other, "MGET %s %s %s", first, moves[B], stays[A]);
+	talk_ask(other, "MGET %s %s %s", first, moves[C], stays[A]);
 	HEAR(other, "*3\r\n");
 	HEAR(other, of_first);
 	HEAR(other, of_others);
@@ -114,7 +115,7 @@ expect_values(const char *first, const char *of_first, const char *of_others)
 
 TestSuite(further_keys, .timeout = 120);
 
-/* B has a branch of the script, which must keep its lock, or has none yet. The guard is on C. */
+/* C has a branch of the script, which must keep its lock, or has none yet. The guard is on B. */
 Test(further_keys, a_script_waits_for_the_next_primary_and_keeps_its_locks)
 {
 	for (unsigned node = B; node <= C; node++) {
@@ -124,7 +125,7 @@ Test(further_keys, a_script_waits_for_the_next_primary_and_keeps_its_locks)
 		turns(200);
 		cr_assert(me->received.len == 0 && other->received.len == 0);
 		take_next(A);
-		take_next(C);
+		take_next(B);
 		HEAR(me, ":3\r\n");
 		HEAR(other, ONE);
 		expect_values(stays[node], ONE, ONE);
@@ -135,22 +136,22 @@ Test(further_keys, a_script_waits_for_the_next_primary_and_keeps_its_locks)
 Test(further_keys, a_waiting_script_outlives_its_client)
 {
 	start();
-	start_waiting(stays[C]);
+	start_waiting(stays[B]);
 	talk_hang_up(me);
 	take_next(A);
-	take_next(C);
-	expect_values(stays[C], ONE, ONE);
+	take_next(B);
+	expect_values(stays[B], ONE, ONE);
 	stop();
 }
 
 Test(further_keys, the_wait_has_a_limit)
 {
 	start();
-	start_waiting(stays[C]);
+	start_waiting(stays[B]);
 	HEAR(me, INTERRUPTED);
 	take_next(A);
-	take_next(C);
-	expect_values(stays[C], ONE, NIL);
+	take_next(B);
+	expect_values(stays[B], ONE, NIL);
 	stop();
 }
 
@@ -158,27 +159,54 @@ Test(further_keys, the_wait_has_a_limit)
 Test(further_keys, a_script_that_has_lost_a_key_writes_no_other)
 {
 	start();
-	start_waiting(moves[C]);
+	start_waiting(moves[B]);
 	take_next(A);
 	HEAR(me, INTERRUPTED);
-	take_next(C);
-	expect_values(moves[C], NIL, NIL);
+	take_next(B);
+	expect_values(moves[B], NIL, NIL);
 	stop();
+}
+
+static enum txn_drain
+drain(unsigned node)
+{
+	char name[TXN_NAME_MAX];
+
+	return txn_drain(node_worker(&t->ns, node), TXN_DRAIN_MS, name);
+}
+
+/* B has only the guard, and C does not answer. A script that only reads can start again. */
+Test(further_keys, the_guard_of_a_script_that_writes_does_not_move)
+{
+	for (unsigned writes = 0; writes <= 1; writes++) {
+		start();
+		t->ns.nodes[C].stands = true;
+		talk_ask(me,
+		    "%s \"for _, k in ipairs(ARGV) do redis.call('%s', k) end return 1\" 0 %s %s",
+		    writes ? "EVAL" : "EVAL_RO", writes ? "incr" : "get", stays[A], stays[C]);
+		turns(30);
+		cr_assert_eq(drain(B), TXN_DRAIN_WAITS);
+		turns(TXN_DRAIN_MS + 10);
+		cr_assert_eq(drain(B), writes ? TXN_DRAIN_BLOCKED : TXN_DRAIN_DONE);
+		t->ns.nodes[C].stands = false;
+		HEAR(me, ":1\r\n");
+		stop();
+	}
 }
 
 Test(further_keys, a_drain_holds_new_scripts_back_on_all_nodes)
 {
-	char name[TXN_NAME_MAX];
-
 	start();
-	cr_assert_eq(txn_drain(node_worker(&t->ns, B), TXN_DRAIN_MS, name), TXN_DRAIN_DONE);
+	txn_drain_announce(node_worker(&t->ns, B));
+	cr_assert_eq(drain(B), TXN_DRAIN_DONE);
 	turns(10);
 	cr_assert_eq(t->ns.nodes[C].cluster.wide_held_until, 0);
 	talk_ask(me, INCR_ALL "%s %s", stays[A], stays[B]);
 	HEAR(me, ":2\r\n");
-	cr_assert_eq(txn_drain(node_worker(&t->ns, B), TXN_DRAIN_MS, name), TXN_DRAIN_WAITS);
+	txn_drain_announce(node_worker(&t->ns, B));
+	cr_assert_eq(drain(B), TXN_DRAIN_WAITS);
 	turns(TXN_DRAIN_MS / 2);
-	cr_assert_eq(txn_drain(node_worker(&t->ns, B), TXN_DRAIN_MS, name), TXN_DRAIN_DONE);
+	cr_assert_eq(drain(B), TXN_DRAIN_DONE);
 	for (unsigned i = 0; i < NODES; i++) {
 		cr_assert_neq(t->ns.nodes[i].cluster.wide_held_until, 0);
 		t->ns.nodes[i].cluster.wide_held_until = UINT64_MAX;

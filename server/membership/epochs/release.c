@@ -371,6 +371,8 @@ has_drained(struct worker *w, const struct topology *next)
 		return false;
 	if (patience == 0 && topology_is_switch(cw->topology, next))
 		state = txn_drain_own(w, cw->blocker);
+	if (patience != TXN_DRAIN_MS) /* see release_for and release_keys */
+		txn_drain_announce(w);
 	if (state == TXN_DRAIN_DONE)
 		state = txn_drain(w, patience != 0 ? patience : TXN_DRAIN_MS, cw->blocker);
 	if (state != TXN_DRAIN_BLOCKED || patience != 0)
