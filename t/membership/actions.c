@@ -33,6 +33,20 @@ act_kill(struct round *r, unsigned nodes, bool machine)
 	}
 }
 
+/* A server exits if its keeper hangs for 10 s, and is then restarted. A node that stops may wait for it. */
+static void
+restart_without_keepers(struct round *r, unsigned nodes)
+{
+	FOR_NODES(i, nodes) {
+		const struct whole_node *n = &r->all.nodes[i];
+
+		if (n->phase != WHOLE_SERVES || !load_relaxed(&n->cluster->keeper.failed))
+			continue;
+		act_kill(r, 1u << i, true);
+		act_start(r, 1u << i, KEEP_FILES);
+	}
+}
+
 void
 act_stop(struct round *r, unsigned nodes)
 {
@@ -54,6 +68,7 @@ act_stop(struct round *r, unsigned nodes)
 	while (stopping != 0) {
 		if (r->all.now >= end)
 			judge_fail(&r->judge, JUDGE_KEYS, "unsettled: a node does not exit");
+		restart_without_keepers(r, all_nodes(r) & ~nodes);
 		judge_step(&r->judge, NEVER);
 		FOR_NODES(i, stopping) {
 			if (r->all.nodes[i].phase != WHOLE_DOWN)
