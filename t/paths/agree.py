@@ -48,7 +48,7 @@ CONDITIONS = [
 
 # The short form runs these samples under every condition, and each other sample under one, at fewer places.
 ALWAYS = {"GET $string", "GET $none", "SET $string new", "MGET $string $none $hash $string2", "HSET $hash c 3",
-          "get $string $none $string2", "set $string 0 0 3 | new", "mg $string v"}
+          "SORT $list ALPHA DESC", "get $string $none $string2", "set $string 0 0 3 | new", "mg $string v"}
 
 
 def batches_of(everything, turn):

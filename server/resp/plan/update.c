@@ -14,6 +14,8 @@ plan_note_write(struct resp_plan *p, const struct resp_call *call, unsigned db)
 	struct store_key key;
 	struct slice name;
 
+	if (call->row->last == RESP_STORE_OPTION && resp_key_count(call) == 1)
+		return; /* it has no STORE */
 	if (p->need.has_plain_write || call->row->group == RESP_GROUP_SCRIPTING) {
 		room_need_add(&p->need, p->worker, call->cmd, NULL);
 		return;
