@@ -116,7 +116,7 @@ def check_every_row_is_redirected(cluster, asked, node):
     own = tag_of(cluster, asked)
     with Resp(cluster.redis_ports[asked].cluster) as c:
         scripts = [["EVAL", "return redis.call('EXISTS', KEYS[#KEYS])", len(keys), *keys] for keys in ([own], [own], [tag], [own, tag])]
-        assert c.pipeline(scripts) == [0, 0, moved(cluster, tag, node), 0], "a script in a convoy, and one across slots"
+        assert (replies := c.pipeline(scripts)) == [0, 0, moved(cluster, tag, node), 0], ("a script in a convoy, and one across slots", replies)
     for key, replicas in (("{%s}muted" % own, 1), (tag, 0)):
         with Resp(cluster.redis_ports[asked].cluster) as c:
             c.send("CLIENT", "REPLY", "SKIP")
