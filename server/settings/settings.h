@@ -165,6 +165,9 @@ bool settings_check(struct settings *s, char *error);
 /* Whether no option conflicts with --durable. */
 bool settings_allow_durable(const struct settings *s);
 
+/* Returns the ringctl command that shards a single primary on the ring of S, for messages. */
+const char *settings_shard_command(const struct settings *s);
+
 /* --replication-backlog, whose default depends on -m. */
 uint64_t settings_backlog(const struct settings *s);
 

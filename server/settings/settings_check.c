@@ -411,3 +411,10 @@ settings_check(struct settings *s, char *error)
 	s->replication_backlog = settings_backlog(s);
 	return flash_option_check(s, error);
 }
+
+const char *
+settings_shard_command(const struct settings *s)
+{
+	return s->ring == RING_SLOTS ? "ringctl placement sharded --ring=slots"
+				     : "ringctl placement sharded";
+}

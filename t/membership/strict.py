@@ -13,7 +13,7 @@ import testcluster  # noqa: E402
 import testlib  # noqa: E402
 import voting  # noqa: E402
 import web  # noqa: E402
-from forms import full_story  # noqa: E402
+from forms import full_story, sized  # noqa: E402
 from release import server as released_server  # noqa: E402
 from resp import Resp  # noqa: E402
 from ringctl_runner import run_ringctl  # noqa: E402
@@ -211,6 +211,43 @@ def an_update_of_replicas_goes_on_after_ringctl():
         release.run_ringctl("replicas", "2")
         release.wait_ready()
         release.update("--replicas=2")
+        release.check_keys()
+
+
+def an_update_to_shards_goes_on_after_ringctl():
+    slots, native = (["--ring=slots"], ["--ring=slots"]), ([], ["--placement=sharded", "--hash-tags"])
+    for ring, options in sized([slots], [slots, native]):
+        command = ["placement", "sharded", *ring]
+        with Release(3, REDIS, JOURNAL) as release:
+            release.install()
+            release.stops_at_first("--placement is sharded", *options)
+            assert 'ringctl %s"' % " ".join(command) in release.probe(2), release.probe(2)
+            release[2].wait_output("run ringctl %s while" % " ".join(command))
+            release.run_ringctl(*command, "--yes", node=release[2])
+            release.wait_ready()
+            release.replace(1)  # with the old options, beside a peer that has the new ones
+            release.wait_ready()
+            release.check_keys()
+
+
+@full_story
+def a_cache_names_the_ring_for_sharding():
+    for options in ([], [VOTES]):
+        with Release(3, REDIS, *options) as release:
+            release.install()
+            release.refuses("run ringctl placement sharded --ring=slots while", "--ring=slots")
+
+
+@full_story
+def a_restart_of_all_nodes_with_shards_is_ready():
+    """No peer has better options, and a cluster without a ready node would fail all requests."""
+    with Release(3, REDIS, JOURNAL, "--sync=always") as release:
+        release.install()
+        voting.power_off(*release.nodes)
+        for i in release.numbers:
+            release.start(i, "--ring=slots")
+        release.wait_ready()
+        assert {node.stats()["health"] for node in release.nodes} == {"ok"}
         release.check_keys()
 
 
@@ -425,7 +462,8 @@ STORIES = [an_empty_spare_with_too_little_memory_stops_the_update, a_node_on_oth
            a_full_pool_made_with_ringctl_can_be_restarted, a_full_cache_keeps_its_pool, an_upgrade_and_a_downgrade_end,
            replicas_change_without_voters, one_node_keeps_its_journal, another_ca_or_no_tls_stops_the_update,
            an_update_to_manual_failover_keeps_the_keys, a_node_that_is_down_at_the_last_vote_fails_back,
-           only_a_pool_that_keeps_items_counts_for_the_ceiling, a_new_journal_is_not_set_aside]
+           only_a_pool_that_keeps_items_counts_for_the_ceiling, a_new_journal_is_not_set_aside, an_update_to_shards_goes_on_after_ringctl,
+           a_cache_names_the_ring_for_sharding, a_restart_of_all_nodes_with_shards_is_ready]
 
 if __name__ == "__main__":
     run_each(STORIES, testlib.arguments_of(__doc__), lambda story: story())

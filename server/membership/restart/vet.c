@@ -29,7 +29,8 @@
 	"start it without --join and with only itself in --peers, and then the other nodes with "  \
 	"--join. If the cluster already has its items, empty the directory"
 
-#define HOW_TO_SHARD "To shard the cluster, run ringctl placement sharded while all nodes are up"
+/* Its argument is settings_shard_command. */
+#define HOW_TO_SHARD "To shard the cluster, run %s while all nodes are up"
 
 #define ANSWER_MS 1000u
 
@@ -50,17 +51,29 @@ lacks_option(const struct settings *s, const struct topology *t)
 	return topology_is_durable(t) && !s->durable && !s->given[SETTING_durable] && !s->sidecar;
 }
 
+/* Adds the way to shards to the refusal in ERROR, if T has a single primary. Returns false. */
+static bool
+advise_sharding(const struct settings *s, const struct topology *t, char *error)
+{
+	const size_t len = strlen(error);
+
+	if (topology_is_single(t))
+		(void)snprintf(error + len, SETTINGS_ERROR_MAX - len, ". " HOW_TO_SHARD,
+		    settings_shard_command(s));
+	return false;
+}
+
 static bool
 has_placement(const struct settings *s, const struct topology *t, char *error)
 {
 	if (s->sidecar || topology_is_single(t) == (s->placement == PLACEMENT_SINGLE) ||
 	    ring_kind_follows_single(topology_options(t)->kind))
 		return true;
-	return fail(error,
+	(void)fail(error,
 	    "the cluster was bootstrapped with --placement=%s; give this node the same --profile "
-	    "and --placement as the other nodes%s",
-	    topology_is_single(t) ? "single" : "sharded",
-	    topology_is_single(t) ? ". " HOW_TO_SHARD : "");
+	    "and --placement as the other nodes",
+	    topology_is_single(t) ? "single" : "sharded");
+	return advise_sharding(s, t, error);
 }
 
 static bool
@@ -128,13 +141,13 @@ is_same_ring(struct start *s, const char *directory, const struct topology *save
 		return fail(s->error,
 		    "%s belongs to the cluster %.*s; restore --cluster-id, " OWN_DIRECTORY,
 		    directory, (int)options->cluster.len, options->cluster.ptr);
-	if (!vet_ring_fits(s->settings, saved, s->given))
-		return fail(s->error,
-		    "%s was written with the ring %s, and another ring would misplace its items; "
-		    "restore --ring, --hash-tags, --placement and --profile%s",
-		    directory, ring_kind_name(options->kind),
-		    topology_is_single(saved) ? ". " HOW_TO_SHARD : "");
-	return true;
+	if (vet_ring_fits(s->settings, saved, s->given))
+		return true;
+	(void)fail(s->error,
+	    "%s was written with the ring %s, and another ring would misplace its items; "
+	    "restore --ring, --hash-tags, --placement and --profile",
+	    directory, ring_kind_name(options->kind));
+	return advise_sharding(s->settings, saved, s->error);
 }
 
 /* Clusters often have the default --cluster-id and the same node names, so addresses count too. */
@@ -465,9 +478,10 @@ vet_ring(struct membership_thread *t, const struct topology *theirs)
 		return true;
 	(void)fail(error,
 	    "the running nodes have the ring %s, or other --ring-points; restore --ring, --ring-points, "
-	    "--hash-tags, --placement and --profile. %s",
+	    "--hash-tags, --placement and --profile%s",
 	    ring_kind_name(topology_kind(theirs)),
-	    topology_is_single(theirs) ? HOW_TO_SHARD : "To change them, stop all nodes first");
+	    topology_is_single(theirs) ? "" : ". To change them, stop all nodes first");
+	(void)advise_sharding(t->cluster->server->settings, theirs, error);
 	return vet_refuse(t, error);
 }
 
@@ -483,7 +497,8 @@ report_placement(struct membership_thread *t, const struct topology *top)
 	t->join.has_reported_placement = true;
 	if (topology_is_single(top))
 		log_warn("--placement is sharded, but the cluster has a single primary, and this "
-			 "node follows the cluster. " HOW_TO_SHARD);
+			 "node follows the cluster. " HOW_TO_SHARD,
+		    settings_shard_command(s));
 	else
 		log_warn("--placement is single, but the cluster is sharded, and this node follows "
 			 "the cluster. Add %s to its configuration; no restart is needed",

@@ -16,7 +16,7 @@ struct peer_view {
 	bool has_all_primaries;
 	bool has_healthy; /* one is ready, and not only as a last resort */
 	bool has_serving; /* one is ready, and no longer held back */
-	bool has_fitting; /* one reports that its options match the ring and replicas */
+	bool has_fitting; /* one reports that its options fit the ring, placement and replicas */
 
 	/* The highest value of any peer. The last three leave out peers of a higher weight. */
 	uint64_t databases, used_databases;

@@ -363,7 +363,7 @@ static const struct stats_figure node_figures[] = {
     {"stop_in_turn", STATS_GAUGE, "number", "1 if the other nodes are to go on", false},
     {"stop_blocked", STATS_TEXT, "", "why the node cannot stop yet", false},
     {"held_back", STATS_GAUGE, "number", "1 until the node has passed strict readiness", false},
-    {"options_fit", STATS_GAUGE, "number", "1 if its options match the ring and replicas", false},
+    {"options_fit", STATS_GAUGE, "number", "1 if its options fit the cluster's topology", false},
     {"unevictable_bytes", STATS_GAUGE, "bytes", "memory of items that may not be evicted", false},
     {"databases", STATS_GAUGE, "number", "value of --databases", false},
     {"used_databases", STATS_GAUGE, "number", "highest database with a key, plus 1", false},

@@ -115,7 +115,7 @@ lacks_databases(const struct server *server, const struct peer_view *peers, stru
 /* A node follows the cluster in spite of these options. They would take effect at the next start of
  * all nodes, and invalidate the saved items. */
 static bool
-contradicts_topology(const struct settings *s, const struct topology *t, struct health_report *r)
+contradicts_ring(const struct settings *s, const struct topology *t, struct health_report *r)
 {
 	const struct topology_options *cluster = topology_options(t);
 
@@ -131,6 +131,24 @@ contradicts_topology(const struct settings *s, const struct topology *t, struct 
 		    "ringctl replicas %u",
 		    s->replicas, (unsigned)cluster->replicas, s->replicas);
 	return false;
+}
+
+/* The node follows the cluster here too, so the update would succeed and shard nothing. The reverse
+ * is safe: `ringctl placement sharded` leaves all nodes with --placement=single. */
+static bool
+awaits_sharding(const struct settings *s, const struct topology *t, struct health_report *r)
+{
+	return s->placement == PLACEMENT_SHARDED && topology_is_single(t) &&
+	    health_found(r, HEALTH_UNSAFE,
+		"--placement is sharded, but the cluster has a single primary. Roll back, or shard "
+		"the cluster with: %s",
+		settings_shard_command(s));
+}
+
+static bool
+contradicts_topology(const struct settings *s, const struct topology *t, struct health_report *r)
+{
+	return contradicts_ring(s, t, r) || awaits_sharding(s, t, r);
 }
 
 /* ---------------------------------------------------------------- all settings */
