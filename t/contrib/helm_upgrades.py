@@ -159,12 +159,20 @@ def fixed_values(helm, chance):
 def one_value_shards(helm, chance):
     pod, statefulset = running(helm, {"profile": "redis"})
     for ring, values, other in ("native", {"sharded": True}, {"ring": "slots"}), ("slots", {"ring": "slots"}, {"sharded": True}):
-        refuse(helm, [pod, statefulset], "ringctl placement sharded --ring=" + ring, "ringcache/sharded=" + ring, profile="redis", **values)
+        refuse(helm, [pod, statefulset], "ringctl placement sharded --ring=" + ring, "ringcache/sharded=" + ring, "0.6.0 or later",
+               "three nodes", "a replica", "without sharded and ring", "persistence.enabled", "backup.consistent=true", profile="redis", **values)
         done = [pod, {**statefulset, "metadata": {**statefulset["metadata"], "annotations": {"ringcache/sharded": ring}}}]
         accept(helm, done, profile="redis", **values)
         refuse(helm, done, "sharded on the ring " + ring, profile="redis", **other)
+        refuse(helm, done, "sharded=true and ring=" + ring, "ringcache/sharded-", profile="redis")
     refuse(helm, [pod, statefulset], "0.6.0 or later", profile="redis", sharded=True, image={"tag": "0.5.0"})
     refuse(helm, running(helm, {"profile": "redis", "sharded": True}), "from sharded to single", profile="redis")
+
+
+@full_story
+def volumes_keep_groups(helm, chance):
+    values = {"profile": "redis", "persistence": JOURNAL}
+    assert "persistence.enabled" not in refuse(helm, running(helm, values), "--group=DB", sharded=True, **values)
 
 
 @full_story
@@ -218,4 +226,4 @@ def scaling(helm, chance):
 
 if __name__ == "__main__":
     tell(__doc__, [secrets_are_kept, new_volumes, other_volumes, failed_steps_delete_nothing, fixed_values, one_value_shards,
-                   other_secrets, way_back, shared_configuration, scaling])
+                   volumes_keep_groups, other_secrets, way_back, shared_configuration, scaling])

@@ -132,10 +132,18 @@ their old configuration afterwards; an annotation records the ring that the clus
 {{- define "ringcache.refusal.sharding" -}}
 {{- $ring := .wanted.ring -}}
 {{- $done := dig "metadata" "annotations" "ringcache/sharded" "" .set -}}
-{{- if not .isSharding -}}
+{{- if and $done (eq (get .wanted "placement") "single") -}}
+The cluster was sharded on the ring {{ $done }}, but these values have a single primary. Set sharded=true and ring={{ $done }}.
+If ringctl placement in a pod shows a single primary, remove the annotation instead:
+
+    {{ .kubectl }} annotate statefulset {{ .name }} ringcache/sharded-
+{{- else if not .isSharding -}}
 {{- else if not $done -}}
-The release has a single primary, and a value alone does not shard it. These commands do, while clients keep running.
-If you have a job queue, add --group=DB to ringctl, with the queue's database:
+The release has a single primary, and a value alone does not shard it. The commands below do, while clients keep running.
+They need 0.6.0 or later in all running pods, three nodes (two with etcd) and a replica. If the release lacks any of these, first upgrade it without sharded and ring.
+If you have a job queue, add --group=DB to ringctl, with the queue's database.
+{{- if has "no" (.running.volume | default list) }} Groups need persistence.enabled: without volumes, the cluster forgets them when all pods are down.{{ end }}
+Afterwards, a backup is one point in time only with backup.consistent=true, for which its user needs the permission administer.
 
     {{ .kubectl }} exec -it {{ .name }}-0 -- ringctl placement sharded --ring={{ $ring }}
     {{ .kubectl }} annotate statefulset {{ .name }} ringcache/sharded={{ $ring }}
