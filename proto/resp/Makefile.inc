@@ -4,6 +4,7 @@ proto_libproto_a_SOURCES += \
 	proto/resp/dump.c proto/resp/dump.h \
 	proto/resp/encode.h \
 	proto/resp/library.c proto/resp/library.h \
+	proto/resp/master_names.c proto/resp/master_names.h \
 	proto/resp/rdb.c proto/resp/rdb.h \
 	proto/resp/rdb_input.c proto/resp/rdb_input.h \
 	proto/resp/rdb_pack.c proto/resp/rdb_pack.h \

@@ -4,17 +4,9 @@
 
 #include <stdbool.h>
 
-#include "base/slice.h"
+#include "proto/resp/master_names.h"
 
 struct settings;
-
-#define SENTINEL_NAMES_MAX 64u
-#define SENTINEL_NAME_MAX  128u /* bytes */
-
-struct sentinel_names {
-	unsigned count;
-	struct slice list[SENTINEL_NAMES_MAX]; /* each different, and one word of visible ASCII */
-};
 
 /* Fills in *NAMES, which point into S. S has been checked. */
 void sentinel_names_of(const struct settings *s, struct sentinel_names *names);
