@@ -320,7 +320,7 @@ static void
 parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **argv)
 {
 	static const char POOL_LETTERS[] = POOL_OPTIONS;
-	static struct buffer aliases, groups;
+	static struct buffer aliases, groups, masters;
 	struct long_options longs = {0};
 	char shorts[2 * OPTION_LETTERS + 1] = "";
 	size_t n = 0;
@@ -348,6 +348,8 @@ parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **ar
 			add_keep_rule(o, optarg);
 		else if (letter == OPTION_ALIAS)
 			o->texts[letter] = add_to_list(&aliases, optarg);
+		else if (letter == OPTION_SENTINEL_NAMES)
+			o->texts[letter] = add_to_list(&masters, optarg);
 		else if (letter == OPTION_GROUP)
 			o->texts[letter] = add_to_list(&groups, optarg);
 		else if (letter > OPTION_LAST_LETTER)

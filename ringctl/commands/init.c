@@ -79,6 +79,20 @@ take_aliases(struct init *init)
 		setup_add_aliases(&init->setup, names);
 }
 
+/* Only a new cluster has a kind yet. The other actions load the saved names. */
+static void
+take_sentinel_names(struct init *init)
+{
+	const char *names = option_text(init->options, OPTION_SENTINEL_NAMES);
+	const struct cluster_kind *kind = init->setup.kind;
+
+	if (kind != NULL && kind->has_port[FURTHER_SENTINEL])
+		setup_set_sentinel_names(&init->setup, names);
+	else if (names != NULL)
+		die(STATUS_USAGE,
+		    "--sentinel-names applies only to ringctl init redis; nodes that you add get the names in " SETUP_FILE);
+}
+
 /* Returns the port in TEXT, which is the argument of OPTION, or 0 if TEXT is NULL. */
 static uint16_t
 port_of(const char *option, const char *text)
@@ -344,7 +358,9 @@ run_init(const struct options *o, const struct arguments *a, enum status *status
 	    .setup = &init->setup,
 	    .directory = init->directory.text,
 	    .absolute = init->absolute.text};
-	if ((init->setup.kind = cluster_kind_find(action)) != NULL)
+	init->setup.kind = cluster_kind_find(action);
+	take_sentinel_names(init);
+	if (init->setup.kind != NULL)
 		create_cluster(init);
 	else if (strcasecmp(action, "add") == 0)
 		add_nodes(init);

@@ -25,7 +25,8 @@ addresses_json(const struct cluster_setup *s)
 				addresses_port(s, node))));
 	if (s->kind->is_redis_cluster)
 		return allocated(json_pack("{s:o}", "nodes", list));
-	return allocated(json_pack("{s:s, s:o}", "name", MASTER_NAME, "sentinels", list));
+	return allocated(
+	    json_pack("{s:s, s:o}", "name", setup_master_name(s).text, "sentinels", list));
 }
 
 char *

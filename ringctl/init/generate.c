@@ -132,6 +132,12 @@ configure_addresses(
 		if (node->further_ports[i] != 0)
 			buffer_printf(
 			    text, "%s %u\n", further_ports[i].setting, node->further_ports[i]);
+	/* Outside quotes, # can start a comment. */
+	if (s->sentinel_names[0] != '\0')
+		buffer_printf(text,
+		    strchr(s->sentinel_names, '#') != NULL ? "sentinel-names \"%s\"\n"
+							   : "sentinel-names %s\n",
+		    s->sentinel_names);
 	if (node->is_loopback)
 		buffer_printf(text, "listen %s\n", node->host);
 	buffer_printf(

@@ -9,6 +9,8 @@
 #include "ringctl/init/addresses.h"
 #include "ringctl/init/files.h"
 
+#define ENABLE_BACKUPS "systemctl enable --now ringcached-backup.timer"
+
 /* ---------------------------------------------------------------- words */
 
 static bool
@@ -173,25 +175,31 @@ instruct_addresses(const struct instructions *in)
 	const struct cluster_setup *s = in->setup;
 	const struct setup_node *node = setup_first_holder(s);
 	const bool is_cluster = s->kind->is_redis_cluster;
+	const struct path question =
+	    path_of("SENTINEL GET-MASTER-ADDR-BY-NAME %s", quoted(setup_master_name(s).text).text);
 	struct buffer text = {0};
 	char *list;
 
 	if (s->kind->address_file == NULL)
 		return;
 	list = addresses_text(s);
+	if (is_cluster)
+		buffer_printf(&text, "Give Redis Cluster clients these seed nodes:");
+	else
+		buffer_printf(&text, "Give Sentinel clients %s %s and these sentinels:",
+		    strchr(s->sentinel_names, ',') != NULL ? "one of the master names"
+							   : "the master name",
+		    s->sentinel_names);
 	buffer_printf(&text,
-	    "%s\n\n  %s\n\n"
+	    "\n\n  %s\n\n"
 	    "%s has the same list. Open the client and %s ports of all nodes to\n"
 	    "the clients. They log in on both ports with TLS, as app with the password in %s. Try it:",
-	    is_cluster ? "Give Redis Cluster clients these seed nodes:"
-		       : "Give Sentinel clients the master name " MASTER_NAME
-			 " and these sentinels:",
 	    list, address_word(in).text, is_cluster ? "replica" : "Sentinel",
 	    file_word(in, "app/password").text);
 	buffer_put(&text, "", 1);
 	add_command(add_to(in, "hints", text.data), "%s %s",
 	    cli_words(in, node, addresses_port(s, node)).text,
-	    is_cluster ? "CLUSTER INFO" : "SENTINEL GET-MASTER-ADDR-BY-NAME " MASTER_NAME);
+	    is_cluster ? "CLUSTER INFO" : question.text);
 	buffer_fini(&text);
 	free(list);
 }
@@ -280,6 +288,22 @@ hint_at_limits(const struct instructions *in)
 			.text);
 }
 
+/* The user backup is no administrator from the start, because each node has its certificate. */
+static void
+hint_at_backups(const struct instructions *in)
+{
+	struct path text = path_of(
+	    "For daily backups with the packaged service, run on one node: " ENABLE_BACKUPS);
+
+	if (in->setup->kind->is_redis_cluster)
+		text = path_of(
+		    "A backup of several primaries is one point in time only with --consistent, which briefly pauses writes.\n"
+		    "For daily backups with the packaged service, allow that pause: %s users permissions backup read,dump,administer\n"
+		    "Then add OPTIONS=\"--zstd --consistent\" to /etc/default/ringcached-backup on one node, and run there: " ENABLE_BACKUPS,
+		    ringctl_words(in).text);
+	(void)add_to(in, "hints", text.text);
+}
+
 void
 instruct_start(const struct instructions *in, const char *url)
 {
@@ -296,8 +320,7 @@ instruct_start(const struct instructions *in, const char *url)
 		node->http_port, file_word(in, "admin/ops.login").text)
 		.text);
 	if (in->setup->kind->is_durable && !node->is_loopback)
-		(void)add_to(in, "hints",
-		    "For daily backups with the packaged service, run on one node: systemctl enable --now ringcached-backup.timer");
+		hint_at_backups(in);
 	(void)add_to(in, "hints",
 	    path_of("Keep %s safe, and copy it to no node: it has the keys of the CAs.",
 		file_word(in, "admin").text)

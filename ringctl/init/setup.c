@@ -12,7 +12,6 @@
 #include "base/host_port.h"
 #include "cluster/node_list.h"
 #include "ringctl/buffer.h"
-#include "ringctl/init/files.h"
 
 #define HTTP_PORT        9150
 #define CACHE_MEGABYTES  1024u
@@ -54,7 +53,7 @@ static const struct cluster_kind kinds[] = {
 	.has_port = {[FURTHER_SENTINEL] = true},
 	.is_durable = true,
 	.permissions = REDIS_PERMISSIONS,
-	.options = DURABLE_OPTIONS("redis") "sentinel-names " MASTER_NAME "\n",
+	.options = DURABLE_OPTIONS("redis"),
 	.address_file = "sentinel.json"},
     {.name = "redis-cluster",
 	.port = 6379,
@@ -426,6 +425,31 @@ setup_add_aliases(struct cluster_setup *s, const char *names)
 }
 
 void
+setup_set_sentinel_names(struct cluster_setup *s, const char *names)
+{
+	char error[SENTINEL_NAMES_ERROR_MAX];
+	struct sentinel_names parsed;
+	size_t len = 0;
+
+	if (!s->kind->has_port[FURTHER_SENTINEL])
+		return;
+	if (!sentinel_names_parse(&parsed, names, error))
+		die(STATUS_USAGE, "%s", error);
+	/* start.sh would replace it with a path. */
+	if (slice_has_prefix(parsed.list[0], "./"))
+		die(STATUS_USAGE, "--sentinel-names cannot begin with ./");
+	for (unsigned i = 0; i < parsed.count; i++)
+		len += (size_t)snprintf(s->sentinel_names + len, sizeof(s->sentinel_names) - len,
+		    "%s%.*s", i > 0 ? "," : "", (int)parsed.list[i].len, parsed.list[i].ptr);
+}
+
+struct path
+setup_master_name(const struct cluster_setup *s)
+{
+	return path_of("%.*s", (int)strcspn(s->sentinel_names, ","), s->sentinel_names);
+}
+
+void
 setup_select(struct cluster_setup *s, const char *word)
 {
 	struct setup_node *found = NULL;
@@ -566,15 +590,16 @@ void
 setup_load(struct cluster_setup *s, const char *directory)
 {
 	const struct path path = path_of("%s/" SETUP_FILE, directory);
-	const char *kind, *id, *aliases;
+	const char *kind, *id, *aliases, *names = NULL;
 	json_error_t error;
 	json_t *saved = json_load_file(path.text, 0, &error), *nodes;
 	int megabytes;
 
 	error_style.place = path.text;
 	if (saved == NULL ||
-	    json_unpack_ex(saved, &error, 0, "{s:s, s:s, s:s, s:i, s:o}", "kind", &kind, "id", &id,
-		"aliases", &aliases, "megabytes", &megabytes, "nodes", &nodes) != 0)
+	    json_unpack_ex(saved, &error, 0, "{s:s, s:s, s:s, s:i, s:o, s?s}", "kind", &kind, "id",
+		&id, "aliases", &aliases, "megabytes", &megabytes, "nodes", &nodes,
+		"sentinel_names", &names) != 0)
 		die(STATUS_REFUSED, "%s", error.text);
 	if ((s->kind = cluster_kind_find(kind)) == NULL)
 		die(STATUS_REFUSED, "unknown kind %s", kind);
@@ -582,6 +607,7 @@ setup_load(struct cluster_setup *s, const char *directory)
 		die(STATUS_REFUSED, "invalid id %s", id);
 	s->megabytes = megabytes > 0 ? (unsigned)megabytes : 0;
 	setup_add_aliases(s, aliases);
+	setup_set_sentinel_names(s, names);
 	for (size_t i = 0; i < json_array_size(nodes); i++)
 		load_node(s, json_array_get(nodes, i));
 	setup_check(s);
@@ -603,6 +629,8 @@ setup_save(const struct cluster_setup *s, const char *directory)
 	}
 	saved = json_pack("{s:s, s:s, s:s, s:i, s:o}", "kind", s->kind->name, "id", s->id,
 	    "aliases", s->aliases, "megabytes", (int)s->megabytes, "nodes", nodes);
+	if (s->sentinel_names[0] != '\0')
+		(void)json_object_set_new(saved, "sentinel_names", json_string(s->sentinel_names));
 	text = allocated(json_dumps(saved, JSON_INDENT(2)));
 	file_create(path_of("%s/" SETUP_FILE, directory).text, MODE_PUBLIC, slice_of_string(text));
 	free(text);

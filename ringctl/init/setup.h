@@ -6,10 +6,11 @@
 #define RINGCTL_INIT_SETUP_H
 
 #include "cluster/topology.h"
+#include "proto/resp/master_names.h"
 #include "ringctl/init/certificate.h"
+#include "ringctl/init/files.h"
 
-#define SETUP_FILE  "admin/setup.json"
-#define MASTER_NAME "mymaster"
+#define SETUP_FILE "admin/setup.json"
 
 /* The ports that a kind can have beside the client, peer and HTTP ports. */
 enum further_port_id { FURTHER_SENTINEL, FURTHER_REPLICA, FURTHER_PORTS };
@@ -57,6 +58,8 @@ struct cluster_setup {
 	char id[17];        /* tells this cluster's files from those of another `init` */
 	char aliases[1024]; /* further names in all certificates, each followed by a comma */
 	unsigned megabytes; /* of --memory, or 0 */
+	/* Comma-separated; empty if the kind has no sentinel port. */
+	char sentinel_names[SENTINEL_NAMES_MAX * (SENTINEL_NAME_MAX + 1)];
 	unsigned count;
 	struct setup_node nodes[TOPOLOGY_NODES_MAX];
 };
@@ -71,6 +74,12 @@ void setup_add_nodes(struct cluster_setup *s, const char *list, const struct fir
 
 /* Adds the comma-separated NAMES. */
 void setup_add_aliases(struct cluster_setup *s, const char *names);
+
+/* Sets the comma-separated master NAMES, or the default for NULL, if the kind has a sentinel port. */
+void setup_set_sentinel_names(struct cluster_setup *s, const char *names);
+
+/* Returns the first master name. */
+struct path setup_master_name(const struct cluster_setup *s);
 
 /* Selects the node whose name or host is WORD. */
 void setup_select(struct cluster_setup *s, const char *word);

@@ -85,6 +85,8 @@ LONG_OPTION(HTTP_PORT, "http-port", "PORT", "init",
     "init: the first port for dashboards and metrics on each machine (default: 9150)")
 LONG_OPTION(SENTINEL_PORT, "sentinel-port", "PORT", "init",
     "init redis: the first sentinel port on each machine (default: 26379)")
+LONG_OPTION(SENTINEL_NAMES, "sentinel-names", "NAMES", "init",
+    "init redis: the master names; app/sentinel.json has the first (default: mymaster)")
 LONG_OPTION(CONSISTENT, "consistent", NULL, "backup export",
     "backup, export: get all items as of one moment, and pause writes if that requires it")
 LONG_OPTION(REPLACE, "replace", NULL, "restore",

@@ -100,7 +100,7 @@ static const char head[] =
 static const char setting_up[] =
     ".SH SETTING UP A CLUSTER\n"
     "\\fBinit\\fR writes a directory for each node, \\fIadmin\\fR with the CAs and the administrator's login, and \\fIapp\\fR with the application's URL and CA.\n"
-    "For \\fBredis\\fR, \\fIapp/sentinel.json\\fR lists the sentinels and the master name. For \\fBredis\\-cluster\\fR, \\fIapp/cluster.json\\fR lists the seed nodes.\n"
+    "For \\fBredis\\fR, \\fIapp/sentinel.json\\fR lists the sentinels and the first master name. For \\fBredis\\-cluster\\fR, \\fIapp/cluster.json\\fR lists the seed nodes.\n"
     "\\fBinit\\fR contacts no machine, and prints the commands to run. It remembers the connection, unless another one is remembered.\n"
     "\\fBinit add\\fR, \\fBremove\\fR and \\fBrenew\\fR rewrite those lists, and keep the files that they replace in \\fIadmin/previous\\fR. To replace a node, add the new node first.\n"
     ".PP\n"

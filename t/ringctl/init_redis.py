@@ -140,7 +140,7 @@ def check_permissions(application):
 
 def one_node_grows(hosts, kind):
     """Host names reach the clients unresolved, and must pass the check of the certificates."""
-    init(hosts, f"{kind} host1 --memory=64")
+    init(hosts, f"{kind} host1 --memory=64" + (" --sentinel-names=#jobs,more" if kind == "redis" else ""))
     application = Application(hosts)
     application.work_through_each()
     init(hosts, "add host2 host3")
@@ -167,9 +167,12 @@ def a_node_is_replaced(hosts, kind):
     survive_each(hosts, application, services(hosts))
     status = hosts.shell("ringctl status --check && ringctl config diff")
     assert "durability: in effect" in status and "Settings differ" not in status
+    if application.is_cluster:
+        hosts.shell(re.search("allow that pause: (.*)", output)[1])
+        hosts.shell("echo '%s' | ssh host4 tee -a /etc/default/ringcached-backup" % re.search('OPTIONS=".*"', output)[0])
     saved = hosts.shell("ssh host4 'set -a; . /etc/default/ringcached-backup; cd /var/lib/ringcached;"
-                        " setpriv --reuid=ringcached ringctl backup all.rcb'")
-    assert f"saved {len(application.confirmed)} items" in saved
+                        " setpriv --reuid=ringcached ringctl backup all.rcb $OPTIONS'")
+    assert f"saved {len(application.confirmed)} items" in saved and "all items are of one moment" in saved, saved
 
 
 @full_story

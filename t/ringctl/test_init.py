@@ -94,7 +94,9 @@ class Init(unittest.TestCase):
                 ("cache a!", "stores items"), ("cache a --memory=lots", "--memory"), ("cache a --alias=b:1", "--alias"),
                 ("redis a b", "witness"), ("redis a --sentinel-port=0", "invalid --sentinel-port"), ("queue a --sentinel-port=1", "only to"),
                 ("redis a:1 a:2 a:3 --sentinel-port=65534", "no Sentinel port is left"), ("redis-cluster a:65535/1", "no replica port is left"),
-                ("add a", "cannot find")):
+                ("redis a --sentinel-names=a=b", "visible ASCII"), ("redis a --sentinel-names=,", "at least one"),
+                ("redis a --sentinel-names=" + "n" * 129, "longer than 128"), ("redis a --sentinel-names=./a", "cannot begin"),
+                ("redis-cluster a --sentinel-names=a", "only to ringctl init redis"), ("add a", "cannot find")):
             with self.subTest(words):
                 self.assert_refused(words, message)
 
@@ -116,10 +118,35 @@ class Init(unittest.TestCase):
         self.assertEqual(self.listed(last, "sentinels"), [("a", 26381), ("fd00::3", 26379), ("b", 5000), ("a", 26382)])
         self.assert_valid(last)
 
+    def master_names(self, node):
+        return re.findall("(?m)^sentinel-names (.*)", (self.cluster / node / "ringcached.conf").read_text())
+
+    def test_master_names_stay(self):
+        first = self.init("redis", *HOSTS, "--sentinel-names= #jobs, cache,", "--sentinel-names=cache,more")
+        self.assertEqual(shlex.split(first["hints"][0]["commands"][0], comments=True)[-1], "#jobs")
+        self.assert_refused("add d --sentinel-names=other", "only to ringctl init redis")
+        for words in ["add", "d"], ["remove", "redis1"], ["renew"], ["add", "e"]:
+            last = self.init(*words)
+            self.assertEqual(json.loads((self.cluster / "app/sentinel.json").read_text())["name"], "#jobs")
+        self.assertEqual(self.master_names("redis2") + self.master_names("redis5"), 2 * ['"#jobs,cache,more"'])
+        self.assert_valid(last)
+
+    @full_test
+    def test_master_names_can_be_edited(self):
+        self.assertEqual(self.init("redis", *HOSTS)["addresses"]["name"], "mymaster")
+        self.assertEqual(self.master_names("redis1"), ["mymaster"])
+        setup, most = self.cluster / "admin/setup.json", ",".join("%0128d" % n for n in range(64))
+        setup.write_text(setup.read_text().replace("mymaster", "my master"))
+        self.assert_refused("add d", "visible ASCII")
+        setup.write_text(setup.read_text().replace("my master", most))
+        self.assert_valid(self.init("add", "d"))
+        self.assertEqual(self.master_names("redis4"), [most])
+
     def test_replica_ports_give_way_and_stay(self):
         first = self.init("redis-cluster", "a:7000", "a:7001", "b", "c!")
         self.assertEqual(self.listed(first, "nodes"), [("a", 7000), ("a", 7001), ("b", 6379)])
         self.assertNotIn("one primary", str(first["hints"]))
+        self.assertRegex(str(first["hints"]), 'users permissions backup read,dump,administer.*OPTIONS="--zstd --consistent".*backup.timer')
         self.assert_refused("add b:6380", "redis-cluster3 already has")
         self.assertEqual(self.listed(self.init("remove", "redis-cluster1"), "nodes"), [("a", 7001), ("b", 6379)])
         last = self.init("add", "d")
