@@ -189,6 +189,8 @@ def a_current_map_saves_every_hop():
             assert reply in ("OK", moved(cluster, tag, 2 - asked)), reply
         voting.start(cluster.nodes[1])
         voting.wait_healthy(cluster.nodes)
+        # While the voters dismiss a durable cluster's stand-in, a node may forward a request.
+        testlib.wait_for(lambda: not any("+" in entry for node in cluster.nodes for entry in voting.topology(node)[1]), "no stand-in")
         assert ask(cluster.nodes[1].port, "DEL", tag) in (0, 1)
         check_every_row_is_redirected(cluster, 2, 1)
         check_nothing_is_forwarded(cluster, 1)
