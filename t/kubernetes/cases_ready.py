@@ -3,8 +3,7 @@
 from harness import case, stays, wait_for
 
 
-def stops_at_first_pod(release, changes, reason, seconds=7):
-    """Applies CHANGES, and rolls them back."""
+def holds_first_pod(release, changes, reason, seconds=7):
     before = release.uids()
 
     def is_held():
@@ -19,6 +18,11 @@ def stops_at_first_pod(release, changes, reason, seconds=7):
     wait_for(lambda: is_held() and reason in release.logs(2), "the reason in the first pod's log")
     stays(is_held, "the first pod is held back", seconds)
     assert reason in release.ringctl("ready", pod=2, check=False).all
+
+
+def stops_at_first_pod(release, *arguments):
+    """Applies the changes, and rolls them back."""
+    holds_first_pod(release, *arguments)
     release.rollback()
 
 

@@ -34,6 +34,7 @@ def follow(release, changes, way=0):
     values = changed(release.values, changes)
     (space.directory / "values.json").write_text(json.dumps(values))
     steps = re.findall(r"(?m)(?:^    .*\n)+", refusal.errors)[way].replace("CHART", str(CHART)).replace("VALUES", "-f values.json")
+    steps = steps.replace("ringctl placement sharded", "ringctl placement sharded --yes")
     done = subprocess.run(["bash", "-xc", steps], cwd=space.directory, stdin=subprocess.DEVNULL, stdout=space.log_file, stderr=subprocess.STDOUT,
                           timeout=STEPS_SECONDS, check=False)
     assert done.returncode == 0, steps
