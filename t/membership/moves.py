@@ -185,4 +185,5 @@ def other_rings_are_refused():
 
 
 voting.run([a_tag_moves_and_returns, slots_stay_moved_through_a_crash, kills_during_a_move, the_limit, without_voters,
-            undeclared_keys_move_under_a_script, failbacks_under_scripts_that_never_pause, an_unreachable_holder_stops_a_move, other_rings_are_refused], __doc__)
+            undeclared_keys_move_under_a_script, failbacks_under_scripts_that_never_pause,
+            an_unreachable_holder_stops_a_move, other_rings_are_refused], __doc__)
