@@ -10,7 +10,8 @@
 # the user and the volume of Redis' image:
 # podman build --target redis -t ringcache-redis .
 FROM debian:12-slim AS build
-RUN apt-get update && apt-get install -y --no-install-recommends autoconf automake gcc libc6-dev libevent-dev libhiredis-dev libjansson-dev libluajit-5.1-dev liblzf-dev libssl-dev liburcu-dev liburing-dev libxxhash-dev libzstd-dev lua-cjson-dev make pkg-config systemtap-sdt-dev
+# Debian 12 has no GCC 16, so configure chooses Clang.
+RUN apt-get update && apt-get install -y --no-install-recommends autoconf automake clang-22 libc6-dev libevent-dev libhiredis-dev libjansson-dev libluajit-5.1-dev liblzf-dev libssl-dev liburcu-dev liburing-dev libxxhash-dev libzstd-dev lua-cjson-dev make pkg-config systemtap-sdt-dev
 COPY . /src
 WORKDIR /src
 RUN autoreconf -fi && mkdir /build && cd /build && /src/configure --prefix=/usr --with-lua && make -j"$(nproc)" && make install-strip DESTDIR=/out

@@ -6,10 +6,10 @@
 # Lists stay sorted.
 
 ACLOCAL_AMFLAGS =
-AM_CPPFLAGS = -I$(top_srcdir) -I$(top_builddir) -include $(top_srcdir)/base/banned.h \
+AM_CPPFLAGS = -I$(top_srcdir) -I$(top_builddir) --embed-dir=$(top_builddir) -include $(top_srcdir)/base/banned.h \
 	$(JANSSON_CFLAGS) $(LIBCRYPTO_CFLAGS) $(LIBEVENT_CFLAGS) $(LIBURING_CFLAGS) $(LUA_CFLAGS) $(LZF_CFLAGS) $(SASL_CFLAGS) $(URCU_CFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS)
 # With fused multiply-adds, as on arm64, geo replies would differ from those of Redis and of x86 nodes.
-AM_CFLAGS = -std=gnu17 -ffp-contract=off -pthread $(RC_TUNE_CFLAGS) $(RC_WARN_CFLAGS) $(RC_SAN_CFLAGS)
+AM_CFLAGS = -std=gnu23 -ffp-contract=off -pthread $(RC_TUNE_CFLAGS) $(RC_WARN_CFLAGS) $(RC_SAN_CFLAGS)
 AM_LDFLAGS = -pthread $(RC_SAN_LDFLAGS)
 
 EXTRA_DIST =
@@ -158,6 +158,7 @@ EXTRA_DIST += \
 	debian/rules \
 	debian/source/format \
 	script/bootstrap \
+	script/compiler \
 	script/compile_commands \
 	script/compile_units.py \
 	script/coverage.sh \

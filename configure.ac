@@ -12,8 +12,14 @@ AC_ARG_ENABLE([quick-build],
 AM_CONDITIONAL([QUICK_BUILD], [test "x$enable_quick_build" = xyes])
 AM_COND_IF([QUICK_BUILD], [enable_dependency_tracking=no])
 
+AS_IF([test -z "$CC$host_alias"], [CC=$($SHELL "$srcdir/script/compiler")])
 AC_PROG_CC
 AC_USE_SYSTEM_EXTENSIONS
+AC_PREPROC_IFELSE([AC_LANG_SOURCE([[
+#if defined(__clang__) ? __clang_major__ < 22 : __GNUC__ < 16
+#error too old
+#endif
+]])], [], [AC_MSG_ERROR([$CC is too old. Ringcache is written in C23, and requires GCC 16 or Clang 22, or a later release. Run script/bootstrap build, or set CC.])])
 AM_PROG_AR
 AC_PROG_RANLIB
 AC_PROG_SED
@@ -76,7 +82,7 @@ AS_IF([test "x$enable_lock_checks" = xyes],
 	[AC_DEFINE([LOCK_CHECKS], [1], [Define to assert the lock order at each take.])])
 
 AC_ARG_ENABLE([fuzzers],
-	[AS_HELP_STRING([--enable-fuzzers], [build the libFuzzer targets (needs CC=clang)])])
+	[AS_HELP_STRING([--enable-fuzzers], [build the libFuzzer targets (needs CC=clang-22)])])
 AM_CONDITIONAL([FUZZERS], [test "x$enable_fuzzers" = xyes])
 AS_IF([test "x$enable_fuzzers" = xyes], [RC_SAN_CFLAGS="$RC_SAN_CFLAGS -fsanitize=fuzzer-no-link"])
 

@@ -23,7 +23,7 @@ shards_of() {
 # build/clang/installed. clang finds its warnings before it optimizes.
 install_tarball() (
 	rm -rf build/clang && unpack_tarball build/clang/source && cd build/clang || exit
-	source/configure --quiet "$@" --prefix=/usr CC=clang CFLAGS=-O0 &&
+	source/configure --quiet "$@" --prefix=/usr CC=clang-22 CFLAGS=-O0 &&
 		make_all && make -s install DESTDIR="$PWD/installed"
 )
 export -f install_tarball
@@ -115,7 +115,7 @@ part_everything() {
 
 part_fuzz() {
 	run build-fuzz "$step_limit" build_tree build/fuzz "${strict[@]}" --enable-fuzzers --enable-sanitize=address,undefined \
-		CC=clang "${sanitized[0]}" &&
+		CC=clang-22 "${sanitized[0]}" &&
 		run fuzz "$step_limit" make -C build/fuzz -j"$(nproc)" -k --output-sync fuzz FUZZ_SECONDS="${FUZZ_SECONDS:-30}"
 }
 

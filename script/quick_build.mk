@@ -20,6 +20,8 @@ DEFAULT_INCLUDES += $(patsubst %.gch,-include %,$(filter %.gch,$^))
 unshared = server/resp/script/source.o
 # This one has its own struct seal.
 unshared += server/region/restart/file.o
+# This one must wait for a generated file.
+unshared += server/http/embedded.o
 
 with_link = $(addprefix server/,link pools warm grant near txn region fanout)
 

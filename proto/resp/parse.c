@@ -99,7 +99,9 @@ expected_dollar(unsigned char got)
 #define LINES_4(c)  LINE(c), LINE((c) + 1), LINE((c) + 2), LINE((c) + 3)
 #define LINES_16(c) LINES_4(c), LINES_4((c) + 4), LINES_4((c) + 8), LINES_4((c) + 12)
 	static const struct {
-		char before[40], got, after[3];
+		char before[40] __attribute__((nonstring));
+		char got;
+		char after[3] __attribute__((nonstring));
 	} lines[] = {
 	    LINES_16(32), LINES_16(48), LINES_16(64), LINES_16(80), LINES_16(96), LINES_16(112)};
 #undef LINES_16

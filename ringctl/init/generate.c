@@ -9,11 +9,14 @@
 #include "base/host_port.h"
 #include "ringctl/buffer.h"
 #include "ringctl/init/addresses.h"
-#include "ringctl/init/start_script.h"
 
 /* Of hexadecimal strings, which need no escapes in a URL or a shell. */
 #define PASSWORD_SIZE 41u
 #define SECRET_SIZE   65u
+
+static const char start_script[] = {
+#embed "start.sh"
+};
 
 /* Writes SIZE - 1 random digits. */
 static void
@@ -220,7 +223,7 @@ write_node(const struct cluster_setup *s, const struct setup_node *node, const c
 	file_copy(path_of("%s/clients-ca.pem", directory).text, MODE_PUBLIC,
 	    path_of("%s/admin/clients/ca.pem", source).text);
 	file_create(path_of("%s/start", directory).text, MODE_PROGRAM,
-	    slice_of(start_script, start_script_len));
+	    slice_of(start_script, sizeof(start_script)));
 	directory_create(path_of("%s/data", directory).text);
 
 	buffer_printf(&text, "name=%s\ncluster=%s\nmachine=%s\nshares_machine=%s\n", node->name,

@@ -13,6 +13,7 @@ server_http_libhttp_a_SOURCES = \
 	server/http/exchange.c server/http/exchange.h \
 	server/http/exposition.c server/http/exposition.h \
 	server/http/figures.c server/http/figures.h \
+	server/http/embedded.c \
 	server/http/files.c server/http/files.h \
 	server/http/framing.c server/http/framing.h \
 	server/http/history/event_list.c server/http/history/event_list.h \
@@ -43,13 +44,6 @@ server_http_libhttp_a_SOURCES = \
 	server/http/tbl/memcached.h
 EXTRA_DIST += server/http/README.md server/http/browser/README.md server/http/history/README.md
 
-nodist_server_http_libhttp_a_SOURCES = server/http/openapi.c server/http/page.c
-# Files that the server sends, as arrays of bytes.
-write_bytes = $(AM_V_GEN)$(MKDIR_P) $(@D) && name=file_$$(basename $@ .c) && { \
-	echo '\#include "server/http/files.h"' && echo "const unsigned char $$name[] = {" && \
-	od -An -v -t u1 $< | sed 's/  */,/g; s/^,//; s/$$/,/' && echo "}; const size_t $${name}_len = sizeof($$name);"; } > $@
-server/http/openapi.c: server/http/openapi.json
-	$(write_bytes)
 # The dashboard is one page: its styles and scripts are inserted in this order.
 dashboard_styles = \
 	server/http/dashboard/frame.css \
@@ -79,8 +73,7 @@ dashboard_scripts = \
 server/http/page.html: server/http/dashboard/page.html $(dashboard_styles) $(dashboard_scripts)
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && sed $(foreach f,$(dashboard_styles),-e '/^<style>$$/r $(srcdir)/$f') \
 		$(foreach f,$(dashboard_scripts),-e '/^<script>$$/r $(srcdir)/$f') $< > $@
-server/http/page.c: server/http/page.html
-	$(write_bytes)
-CLEANFILES += server/http/openapi.c server/http/page.c server/http/page.html
+server/http/embedded.$(OBJEXT): server/http/page.html
+CLEANFILES += server/http/page.html
 EXTRA_DIST += server/http/openapi.json server/http/dashboard/README.md server/http/dashboard/page.html \
 	$(dashboard_styles) $(dashboard_scripts)

@@ -7,7 +7,7 @@
 struct evhttp_request;
 struct http_site;
 
-/* Made by the Makefile, of dashboard/ and openapi.json. */
+/* In embedded.c, from dashboard/ and openapi.json. */
 extern const unsigned char file_page[], file_openapi[];
 extern const size_t file_page_len, file_openapi_len;
 

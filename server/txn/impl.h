@@ -98,14 +98,14 @@ void watch_add_node(struct txn_watch *watch, uint64_t node_id);
 
 /* ---------------------------------------------------------------- txn.c and part.c */
 
-enum key_state { KEY_WANTED, KEY_ASKED, KEY_HELD };
+enum key_state : uint8_t { KEY_WANTED, KEY_ASKED, KEY_HELD };
 
 struct txn_key {
 	uint32_t at; /* in txn.names */
 	uint8_t len;
 	uint8_t use; /* enum key_use */
 	uint16_t part;
-	uint8_t state; /* enum key_state; only for the keys from txn.locked on */
+	enum key_state state; /* only for the keys from txn.locked on */
 };
 
 struct part {

@@ -19,7 +19,7 @@ from expected_skips import counts_other_instructions
 from skips import skip
 
 BUDGETS = Path(__file__).with_name("budgets.txt")
-HEADER = "# Instructions per key, with gcc 12 -O2 on x86-64. Written by t/bench/budgets.py --write.\n"
+HEADER = "# Instructions per key, with gcc 16 -O2 on x86-64. Written by t/bench/budgets.py --write.\n"
 MARGIN = 0.03
 # A budget that is this much too high would hide the next regression.
 SLACK = 0.10
@@ -71,7 +71,7 @@ def main():
     parser.add_argument("--keep", metavar="DIRECTORY", help="save the profiles here, for callgrind_annotate")
     options = parser.parse_args()
     if counts_other_instructions(options.build):
-        skip("the instruction budgets require x86-64 with AVX2, gcc 12 and glibc 2.36")
+        skip("the instruction budgets require x86-64 with AVX2, gcc 16 and glibc 2.36")
     if options.keep:
         os.makedirs(options.keep, exist_ok=True)
     with tempfile.TemporaryDirectory() as directory:

@@ -27,7 +27,7 @@ LIMITS = {
 def main():
     build = os.environ.get("RC_BUILDDIR", ".")
     if counts_other_instructions(build):
-        skip("the instruction budgets require x86-64 with AVX2, gcc 12 and glibc 2.36")
+        skip("the instruction budgets require x86-64 with AVX2, gcc 16 and glibc 2.36")
     with tempfile.NamedTemporaryFile("r") as saved:
         subprocess.run([GROWTH, "--build", build, "--nodes=3,16", "--workers=1", "--only", ",".join(LIMITS), "--json", saved.name], check=True)
         results = json.load(saved)["1"]

@@ -32,7 +32,7 @@ def count(workload):
 
 def main():
     if counts_other_instructions():
-        skip("the instruction budgets require x86-64 with AVX2, gcc 12 and glibc 2.36")
+        skip("the instruction budgets require x86-64 with AVX2, gcc 16 and glibc 2.36")
     instructions, _, rows = BUDGETS.read_text().partition(HEADER)
     workloads = simulated_cores.workloads(PROGRAM)
     if WRITES:

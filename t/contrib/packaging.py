@@ -27,9 +27,9 @@ def with_fragments(makefile):
 def image_gets_sources_only():
     assert filecmp.cmp(TOP / ".containerignore", TOP / ".dockerignore", shallow=False)
     for path in ("config.status", "config.h", "Makefile", "slab/store.o", "slab/.deps/store.Po", "slab/.dirstamp", "ringcached",
-                 "ringctl/ringctl", "server/http/page.c", "build/release/Makefile"):
+                 "ringctl/ringctl", "server/http/page.html", "build/release/Makefile"):
         assert is_ignored(path), path
-    generated = {"server/http/page.c", "server/http/openapi.c"}
+    generated = {"server/http/page.html"}
     sources = set(re.findall(r"(?<![\w$)/])[\w/-]+\.(?:[ch]|json|html|yml|in|inc|md|1)\b", with_fragments("Makefile.am"))) - generated
     sources = {path for path in sources if (TOP / path).exists() and not path.startswith(("config.", "doc/installed/"))}
     assert len(sources) > 300

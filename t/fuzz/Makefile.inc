@@ -1,4 +1,4 @@
-# With --enable-fuzzers (and CC=clang) each target is a libFuzzer program: "make fuzz" runs them for FUZZ_SECONDS each.
+# With --enable-fuzzers (and CC=clang-22) each target is a libFuzzer program: "make fuzz" runs them for FUZZ_SECONDS each.
 # Without, the same targets run over the corpus in make check.
 FUZZ_TARGETS = \
 	t/fuzz/fuzz_acl \

@@ -10,7 +10,7 @@ import house
 HEADER = "base/banned.h"
 
 build = os.environ.get("RC_BUILDDIR", ".")
-compiler = shlex.split(os.environ.get("CC", "cc")) + ["-std=gnu17", "-fsyntax-only", "-w"]
+compiler = shlex.split(os.environ.get("CC", "cc")) + ["-std=gnu23", "-fsyntax-only", "-w"]
 include = [f"-I{house.root}", f"-I{build}", "-include", str(house.root / HEADER)]
 
 

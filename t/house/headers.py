@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from forms import FULL  # noqa: E402
 
 command = shlex.split(os.environ.get("CC", "cc")) + [
-    "-std=gnu17",
+    "-std=gnu23",
     "-D_GNU_SOURCE",
     "-Wall",
     "-Wextra",

@@ -55,7 +55,7 @@ def errors_with(row):
         rows = Path(overlay, "proto/resp/tbl/flush.h")
         rows.parent.mkdir(parents=True)
         rows.write_text(row, encoding="utf-8")
-        command = [*shlex.split(os.environ.get("CC", "cc")), "-std=gnu17", "-D_GNU_SOURCE", "-fsyntax-only", f"-I{overlay}", f"-I{house.root}",
+        command = [*shlex.split(os.environ.get("CC", "cc")), "-std=gnu23", "-D_GNU_SOURCE", "-fsyntax-only", f"-I{overlay}", f"-I{house.root}",
                    f"-I{os.environ.get('RC_BUILDDIR', '.')}", str(house.root / TABLE)]
         result = subprocess.run(command, capture_output=True, text=True, check=False)
     return result.stderr if result.returncode != 0 else ""

@@ -131,7 +131,7 @@ def counts_other_instructions(build=None):
         if os.uname().machine != "x86_64" or "avx2" not in cpu.read().split() or platform.libc_ver() != ("glibc", "2.36"):
             return True
     with open(os.path.join(build or os.environ.get("RC_BUILDDIR", "."), "config.log"), "rb") as log:
-        return not any(line.startswith(b"gcc version 12.") for line in log)
+        return not any(line.startswith(b"gcc version 16.") for line in log)
 
 
 # A pattern for the whole reason, and the condition. A cmocka test's reason is "cmocka: " and its name.

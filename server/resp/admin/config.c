@@ -128,7 +128,7 @@ number_of(const struct conn *c, enum parameter parameter)
 	case PARAMETER_TIMEOUT:
 		return load_relaxed(&s->idle_timeout);
 	default:
-		panic("%s is not a number", names[parameter]);
+		panic("parameter %u is not a number", (unsigned)parameter);
 	}
 }
 
