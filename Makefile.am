@@ -170,4 +170,5 @@ EXTRA_DIST += \
 	script/server \
 	script/smoke.sh \
 	script/test \
+	bench/.clang-tidy \
 	t/.clang-tidy

@@ -48,6 +48,10 @@ m4_foreach_w([flag], [-Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conv
 	-Wformat=2 -Wnull-dereference -Wpointer-arith -Wwrite-strings -Wimplicit-fallthrough
 	-Wduplicated-cond -Wlogical-op -Wthread-safety], [RC_TRY_CFLAG(flag, [RC_WARN_CFLAGS])])
 
+# A command's flags come from two enumerations, and some enumerations continue others.
+RC_TRY_CFLAG([-Wenum-enum-conversion], [rc_enum_warning])
+AS_IF([test -n "$rc_enum_warning"], [RC_WARN_CFLAGS="$RC_WARN_CFLAGS -Wno-enum-enum-conversion"])
+
 # On x86, GCC clears all but the smallest structures with "rep stos", which is slow to start. With
 # this flag it uses vector stores, and memset for large ones.
 RC_TRY_CFLAG([-mstringop-strategy=libcall], [RC_TUNE_CFLAGS])

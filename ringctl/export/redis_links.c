@@ -53,7 +53,7 @@ struct redis_link *
 redis_links_find(struct redis_links *l, const struct url_server *server)
 {
 	struct redis_link **at = &l->first, *link;
-	const redisReply *info;
+	const redisReply *info = NULL;
 
 	for (; *at != NULL; at = &(*at)->next)
 		if (strcmp((*at)->server.name, server->name) == 0)

@@ -222,7 +222,10 @@ scan_step(struct backup *b)
 static enum report_result
 step(struct backup *b)
 {
-	switch (b->is_exporting ? STUBS_FEW : backup_stubs_send(&b->stubs, b->is_scanned)) {
+	const enum backup_stubs_result stubs =
+	    b->is_exporting ? STUBS_FEW : backup_stubs_send(&b->stubs, b->is_scanned);
+
+	switch (stubs) {
 	case STUBS_NONE:
 	case STUBS_FEW:
 		break;

@@ -155,7 +155,7 @@ Test(slot, batches_get_the_same_points)
 /* The low bits choose the edit log, and bits 8 to 13 the hold bucket. */
 Test(slot, the_low_bits_spread_evenly)
 {
-	enum { BUCKETS = 64, EACH = 1000 };
+	constexpr unsigned BUCKETS = 64, EACH = 1000;
 	unsigned logs[BUCKETS] = {0}, holds[BUCKETS] = {0};
 
 	for (unsigned i = 0; i < BUCKETS * EACH; i++) {
@@ -249,7 +249,7 @@ count_ranges(const struct ring *ring)
 /* The balance and the number of ranges, as means of several clusters. */
 Test(slot, nodes_have_about_equal_shares)
 {
-	enum { CLUSTERS = 16 };
+	constexpr unsigned CLUSTERS = 16;
 	static const struct {
 		size_t nodes;
 		double fullest, ranges;

@@ -19,7 +19,8 @@ import testlib
 
 SOURCE = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 TRIPLET = "aarch64-linux-gnu"
-HOST_PROGRAMS = (TRIPLET + "-gcc", "qemu-system-aarch64", "cpio")
+# Debian's cross compiler is too old for the source, and provides only the linker and the start files.
+HOST_PROGRAMS = ("clang-22", TRIPLET + "-gcc", "qemu-system-aarch64", "cpio")
 KERNEL = "linux-image-arm64"
 PACKAGES = """
     libc6-dev libevent-dev libhiredis-dev libjansson-dev libluajit-5.1-dev liblzf-dev libssl-dev liburcu-dev
@@ -131,7 +132,8 @@ class Guest:
     def build(self):
         libraries = ":".join(os.path.join(self.root, "usr", path, "pkgconfig") for path in ("lib/" + TRIPLET, "share"))
         options = ["--host=" + TRIPLET, "--with-lua", "--enable-werror", "--enable-debug-commands", "--enable-quick-build",
-                   "CC=%s-gcc --sysroot=%s" % (TRIPLET, self.root), "CFLAGS=-O2", "PKG_CONFIG=pkg-config", "PKG_CONFIG_PATH=", "PKG_CONFIG_LIBDIR=" + libraries]
+                   "CC=clang-22 --target=%s --sysroot=%s" % (TRIPLET, self.root), "CFLAGS=-O2",
+                   "PKG_CONFIG=pkg-config", "PKG_CONFIG_PATH=", "PKG_CONFIG_LIBDIR=" + libraries]
         environment = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MAKELEVEL", "CC")}
         environment["PKG_CONFIG_SYSROOT_DIR"] = self.root
         script = 'source script/lib.sh && configure_tree "$@" && make -sC "$1" -j"$(nproc)" ringcached ringctl/ringctl'
