@@ -100,6 +100,14 @@ txn_drain_own(struct worker *w, char name[TXN_NAME_MAX])
 	return TXN_DRAIN_DONE;
 }
 
+bool
+txn_may_start(const struct conn *c)
+{
+	const struct cluster_worker *cw = c->worker->cluster;
+
+	return cw == NULL || (LIST_EMPTY(&c->forwards) && likely(!cw->holds_transactions));
+}
+
 static void
 end_hold(struct worker *w)
 {

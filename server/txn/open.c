@@ -114,6 +114,13 @@ txn_reach(const struct txn *t)
 	return t->scope.reach;
 }
 
+bool
+txn_may_spread(const struct txn *t)
+{
+	return t->scope.reach == TXN_WIDE && t->worker->cluster != NULL &&
+	    !topology_groups(t->worker->cluster->topology, t->scope.db);
+}
+
 /* Returns whether the guard is new. */
 static bool
 add_guard(struct txn *t, unsigned db, struct slice tag)

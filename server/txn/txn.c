@@ -545,13 +545,6 @@ note_peers(struct txn *t)
 	}
 }
 
-bool
-txn_may_spread(const struct txn *t)
-{
-	return t->scope.reach == TXN_WIDE && t->worker->cluster != NULL &&
-	    !topology_groups(t->worker->cluster->topology, t->scope.db);
-}
-
 /* Returns whether another node hosts this attempt of T. */
 static bool
 choose_host(struct txn *t)
@@ -676,14 +669,6 @@ txn_on_tick(struct txn *t)
 		txn_enter(t, t->phase == PHASE_PAUSED ? PHASE_ROUTE : PHASE_GROW);
 		txn_on_verdict(t);
 	}
-}
-
-bool
-txn_may_start(const struct conn *c)
-{
-	const struct cluster_worker *cw = c->worker->cluster;
-
-	return cw == NULL || (LIST_EMPTY(&c->forwards) && likely(!cw->holds_transactions));
 }
 
 void
