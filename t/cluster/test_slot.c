@@ -155,7 +155,8 @@ Test(slot, batches_get_the_same_points)
 /* The low bits choose the edit log, and bits 8 to 13 the hold bucket. */
 Test(slot, the_low_bits_spread_evenly)
 {
-	constexpr unsigned BUCKETS = 64, EACH = 1000;
+	constexpr unsigned BUCKETS = 64;
+	constexpr unsigned EACH = 1000;
 	unsigned logs[BUCKETS] = {0}, holds[BUCKETS] = {0};
 
 	for (unsigned i = 0; i < BUCKETS * EACH; i++) {
