@@ -42,7 +42,7 @@ def follow(modules, jobs, role, node):
 def main():
     jobs = testlib.arguments_of(__doc__, jobs=30000).jobs
     with tempfile.TemporaryDirectory(prefix="ringcache-") as modules, restartable.Nodes(3, ["--profile=redis", "--durable", "-m", "256", DATA_DIR]) as cluster:
-        run("npm", "npm", "install", "--silent", "--ignore-scripts", "--omit=optional", "--prefix", modules, BULLMQ)
+        run("npm", "npm", "install", "--silent", "--ignore-scripts", "--omit=optional", "--prefix", modules, *BULLMQ)
         follow(modules, jobs, "the primary", cluster.nodes[0])
         follow(modules, jobs, "another node", cluster.nodes[2])
 

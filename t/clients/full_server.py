@@ -32,7 +32,7 @@ def rq_drains(port, db):
 @full_story
 def bullmq_drains(port, db):
     with tempfile.TemporaryDirectory(prefix="ringcache-") as directory:
-        run("npm", "npm", "install", "--silent", "--ignore-scripts", "--omit=optional", "--prefix", directory, BULLMQ)
+        run("npm", "npm", "install", "--silent", "--ignore-scripts", "--omit=optional", "--prefix", directory, *BULLMQ)
         run("node", "node", "bullmq_drain.js", directory, db, port)
 
 

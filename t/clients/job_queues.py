@@ -46,7 +46,7 @@ def sidekiq_jobs(ports, _):
 
 def bullmq_jobs(ports, _):
     with tempfile.TemporaryDirectory(prefix="ringcache-") as directory:
-        run("npm", "npm", "install", "--silent", "--ignore-scripts", "--omit=optional", "--prefix", directory, BULLMQ)
+        run("npm", "npm", "install", "--silent", "--ignore-scripts", "--omit=optional", "--prefix", directory, *BULLMQ)
         # The keys of the first queue are spread over all nodes, and those of the others have one primary.
         for db, queue in ((0, "spread"), (1, "{tagged}"), (4, "grouped")):
             run("node", "node", "bullmq_jobs.js", directory, db, queue, *ports)

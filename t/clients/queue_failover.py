@@ -72,7 +72,7 @@ def survive_both(producer, worker, kills):
 
 def bullmq_jobs(kills, _):
     with tempfile.TemporaryDirectory(prefix="ringcache-") as directory:
-        run("npm", "npm", "install", "--silent", "--ignore-scripts", "--omit=optional", "--prefix", directory, BULLMQ)
+        run("npm", "npm", "install", "--silent", "--ignore-scripts", "--omit=optional", "--prefix", directory, *BULLMQ)
         survive_both(*(["node", "failover_bullmq.js", directory, role] for role in ("producer", "worker")), kills)
 
 

@@ -11,7 +11,7 @@ import testlib
 # The libraries retry nothing, so a pause of a node must not cause a failover or a read from a replica.
 CLUSTER = ["-m", "64", "-t", "2", "--replicas=0", "--peer-timeout=60000"]
 
-BULLMQ = "bullmq@5.81.6"
+BULLMQ = ["bullmq@6.9.14", "ioredis@6.2.0"]
 REDIS_PY = "7.4.0"
 
 

@@ -17,7 +17,7 @@ import testlib
 from redis_setup import REDIS_PY, install_redis_py, run
 from smart_scenario import Library, Nodes, debian_redis_py, on_the_ring_of_slots, phpredis, survive, with_the_redis_profile
 
-NPM_PACKAGES = ["ioredis@6.2.0", "redis@6.4.0", "@valkey/valkey-glide@2.5.3"]
+NPM_PACKAGES = ["ioredis@6.2.0", "redis@6.4.0", "@valkey/valkey-glide@2.6.2"]
 DEBIAN_GOPATH = "/usr/share/gocode"
 # go-redis 5 has no TLS in these modes, and valkey-glide refuses a server certificate that is its own CA.
 WITHOUT_TLS = ("go-redis", "valkey-glide")
