@@ -57,7 +57,9 @@ raise_relaxed(uint64_t *p, uint64_t v)
 
 /* Prefetches a line that another core may have, and this thread will write. For a generic x86-64,
  * compilers emit a prefetch for reading, after which the write needs a second transfer. */
-#if defined(__x86_64__) && !defined(prefetch_for_write)
+#if defined(__x86_64__) && defined(__clang__) && !defined(prefetch_for_write)
+#define prefetch_for_write(p) __asm__("prefetchw (%0)" : : "r"(p)) /* Clang 22 rejects "%a0" */
+#elif defined(__x86_64__) && !defined(prefetch_for_write)
 #define prefetch_for_write(p) __asm__("prefetchw %a0" : : "p"(p))
 #elif !defined(prefetch_for_write)
 #define prefetch_for_write(p) __builtin_prefetch((p), 1)
