@@ -62,15 +62,14 @@ enum read_form { READ_KEY, READ_GET, READ_MG, READ_BINARY };
 /* Answers up to N (at least 1) reads in a row. KEYS are prepared and lie in the requests. Returns how many are
  * answered: fewer than N where the output is full, or where the next one is not simple and needs the parser's way or
  * exec_key. */
-unsigned exec_reads(struct conn *c, enum read_form form, const struct store_key *keys, unsigned n);
+unsigned exec_reads(struct conn *c, unsigned form, const struct store_key *keys, unsigned n);
 
 /* The same in a cluster, for reads whose items show that this node owns them: returns how many of the first are answered,
  * which may be none. Only while the marks of all items (STORE_COPY) are those of the worker's topology. */
-unsigned exec_reads_own(
-    struct conn *c, enum read_form form, const struct store_key *keys, unsigned n);
+unsigned exec_reads_own(struct conn *c, unsigned form, const struct store_key *keys, unsigned n);
 
 /* The same as exec_reads for one read; false where it is not simple. */
-bool exec_read_one(struct conn *c, enum read_form form, const struct store_key *key);
+bool exec_read_one(struct conn *c, unsigned form, const struct store_key *key);
 
 /* These functions as a table, for READ_KEY and READ_GET. */
 extern const struct key_runs exec_key_runs;

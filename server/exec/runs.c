@@ -155,7 +155,7 @@ static const struct read_kind kind_binary = {
     COUNTED, REPLY_BINARY_VALUE_MAX, binary_hit, binary_hit_any, binary_miss, false};
 
 bool
-exec_read_one(struct conn *c, enum read_form form, const struct store_key *key)
+exec_read_one(struct conn *c, unsigned form, const struct store_key *key)
 {
 	if (likely(form == READ_GET))
 		return answer_one(c, key, &kind_get);
@@ -188,19 +188,19 @@ answer_form(struct conn *c, enum read_form form, const struct store_key *keys, u
 }
 
 unsigned
-exec_reads(struct conn *c, enum read_form form, const struct store_key *keys, unsigned n)
+exec_reads(struct conn *c, unsigned form, const struct store_key *keys, unsigned n)
 {
 	return answer_form(c, form, keys, n, false);
 }
 
 unsigned
-exec_reads_own(struct conn *c, enum read_form form, const struct store_key *keys, unsigned n)
+exec_reads_own(struct conn *c, unsigned form, const struct store_key *keys, unsigned n)
 {
 	return answer_form(c, form, keys, n, true);
 }
 
 static unsigned
-exec_reads_sized(struct conn *c, enum read_form form, const struct store_key *keys, unsigned n,
+exec_reads_sized(struct conn *c, unsigned form, const struct store_key *keys, unsigned n,
     uint32_t *sizes, bool own)
 {
 	ASSERT(form == READ_KEY || form == READ_GET);
@@ -213,7 +213,7 @@ exec_reads_sized(struct conn *c, enum read_form form, const struct store_key *ke
 
 static void
 exec_read_copy(
-    struct conn *c, enum read_form form, const struct store_key *key, const struct store_view *view)
+    struct conn *c, unsigned form, const struct store_key *key, const struct store_view *view)
 {
 	if (likely(form == READ_GET)) {
 		answer_copy(c, key, &kind_get, view);
