@@ -132,7 +132,7 @@ class Guest:
     def build(self):
         libraries = ":".join(os.path.join(self.root, "usr", path, "pkgconfig") for path in ("lib/" + TRIPLET, "share"))
         options = ["--host=" + TRIPLET, "--with-lua", "--enable-werror", "--enable-debug-commands", "--enable-quick-build",
-                   "CC=clang-22 --target=%s --sysroot=%s" % (TRIPLET, self.root), "CFLAGS=-O2",
+                   "CC=clang-22 --target=%s --gcc-toolchain=/usr --sysroot=%s" % (TRIPLET, self.root), "CFLAGS=-O2",
                    "PKG_CONFIG=pkg-config", "PKG_CONFIG_PATH=", "PKG_CONFIG_LIBDIR=" + libraries]
         environment = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MAKELEVEL", "CC")}
         environment["PKG_CONFIG_SYSROOT_DIR"] = self.root
