@@ -6,7 +6,7 @@ MAKEFLAGS += --no-builtin-rules
 
 # The compiler writes the dependency files itself. Automake's tracking starts several more processes
 # for each object, in configure and again in make.
-AM_CFLAGS += -pipe -MMD -MP $(if $(findstring gcc,$(CC)),-fpch-deps)
+AM_CFLAGS += -pipe -MMD -MP $(if $(findstring gcc,$(firstword $(CC))),-fpch-deps)
 quick_objects := $(patsubst %.c,%.o,$(filter %.c,$(SOURCES)))
 quick_dependencies := $(wildcard $(addsuffix *.d,precompiled/ $(sort $(dir $(quick_objects)))))
 include $(quick_dependencies)
