@@ -93,7 +93,7 @@ must_panic(void (*body)(void *), const char *word)
 		fail_msg("no \"%s\" in: %s", word, end.err);
 }
 
-static void
+static NO_LOCK_ANALYSIS void
 release_a_free_lock(void *arg)
 {
 	(void)arg;
@@ -101,7 +101,7 @@ release_a_free_lock(void *arg)
 	lock_release(&low);
 }
 
-static void
+static NO_LOCK_ANALYSIS void
 end_a_held_lock(void *arg)
 {
 	(void)arg;

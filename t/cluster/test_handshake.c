@@ -91,7 +91,7 @@ move(struct pair *p, struct handshake *from, struct handshake *to)
 static void
 talk(struct pair *p)
 {
-	while (move(p, &p->a, &p->b) | move(p, &p->b, &p->a))
+	while ((int)move(p, &p->a, &p->b) | move(p, &p->b, &p->a))
 		;
 	if (p->a.state != HANDSHAKE_GOING)
 		handshake_closed(&p->b);

@@ -62,7 +62,8 @@ WRAP(ssize_t, getrandom, (void *bytes, size_t size, unsigned flags))
 
 /* ---------------------------------------------------------------- the log */
 
-WRAP(void, log_write, (enum log_level level, const char *format, ...))
+WRAP(__attribute__((format(printf, 2, 3))) void, log_write,
+    (enum log_level level, const char *format, ...))
 {
 	char line[LOG_LINE_MAX];
 	va_list args;
