@@ -199,7 +199,7 @@ PLAIN_INSTEAD += t/agreement/test_agreement t/agreement/test_authority t/agreeme
 # of the same features run under a sanitizer:
 PLAIN_INSTEAD += t/bench/large.py t/bench/commands.py t/cli/test_flags.py t/cli/test_redis_conf.py t/cli/test_redis_cluster_profile.py \
 	t/clients/growing_queues.py t/clients/moving_queues.py t/clients/smart_faults.py t/journal/durable.py t/journal/structures.py t/resp/profile_defaults.py \
-	t/resp/sentinel_faults.py t/ringctl/import_faults.py t/ringctl/import_room.py t/ringctl/test_ringctl_output.py \
+	t/resp/sentinel_faults.py t/resp/sentinel_roles.py t/ringctl/import_faults.py t/ringctl/import_room.py t/ringctl/test_ringctl_output.py \
 	t/types/full_queues.py t/slab/test_compressor t/slab/test_restart_by_page t/slab/test_storm_by_page
 # These scripts kill or pause nodes. Under a sanitizer they cost two to four times as much:
 PLAIN_INSTEAD += t/cluster/slots.py t/cluster/slots_restart.py t/resp/receipts.py t/resp/freed_receipts.py t/resp/sharded_receipts.py t/resp/redirects.py t/ringctl/promote.py \

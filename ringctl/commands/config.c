@@ -23,7 +23,7 @@ static const char *const per_node_names[] = {"node", "zone", "witness", "peers",
     "inter", "port", "tcpport", "udp-port", "udpport", "unix-socket", "domain_socket", "http",
     "config", "pidfile", "memory-file", "state-dir", "data-dir", "ssl_chain_cert", "ssl_key",
     "authority-cert", "authority-key", "oldest", "redis-cluster-port", "redis-replica-port",
-    "sentinel-port", "announce"};
+    "sentinel-port", "sentinel-replica-port", "announce"};
 
 static bool
 is_among(const char *name, const char *const *names, size_t count)

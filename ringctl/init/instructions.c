@@ -169,6 +169,16 @@ address_word(const struct instructions *in)
 	return file_word(in, path_of("app/%s", file != NULL ? file : "url").text);
 }
 
+static const char *
+ports_for_clients(const struct cluster_setup *s)
+{
+	if (s->kind->is_redis_cluster)
+		return "client and replica";
+	if (s->nodes[0].further_ports[FURTHER_SENTINEL_REPLICA] == 0)
+		return "client and Sentinel";
+	return "client, Sentinel and Sentinel replica";
+}
+
 void
 instruct_addresses(const struct instructions *in)
 {
@@ -192,10 +202,9 @@ instruct_addresses(const struct instructions *in)
 		    s->sentinel_names);
 	buffer_printf(&text,
 	    "\n\n  %s\n\n"
-	    "%s has the same list. Open the client and %s ports of all nodes to\n"
-	    "the clients. They log in on both ports with TLS, as app with the password in %s. Try it:",
-	    list, address_word(in).text, is_cluster ? "replica" : "Sentinel",
-	    file_word(in, "app/password").text);
+	    "%s has the same list. Open the %s ports of all nodes to\n"
+	    "the clients. They log in on each port with TLS, as app with the password in %s. Try it:",
+	    list, address_word(in).text, ports_for_clients(s), file_word(in, "app/password").text);
 	buffer_put(&text, "", 1);
 	add_command(add_to(in, "hints", text.data), "%s %s",
 	    cli_words(in, node, addresses_port(s, node)).text,

@@ -30,6 +30,8 @@
 const struct further_port further_ports[FURTHER_PORTS] = {
     [FURTHER_SENTINEL] = {"sentinel_port", "sentinel-port", "Sentinel", 26379},
     [FURTHER_REPLICA] = {"replica_port", "redis-replica-port", "replica", 0},
+    [FURTHER_SENTINEL_REPLICA] = {"sentinel_replica_port", "sentinel-replica-port",
+	"Sentinel replica", 0},
 };
 
 /* Django clears a cache with FLUSHDB, and Rails with SCAN. Spring Session subscribes to keyspace
@@ -50,7 +52,7 @@ static const struct cluster_kind kinds[] = {
 	.options = QUEUE_OPTIONS},
     {.name = "redis",
 	.port = 6379,
-	.has_port = {[FURTHER_SENTINEL] = true},
+	.has_port = {[FURTHER_SENTINEL] = true, [FURTHER_SENTINEL_REPLICA] = true},
 	.is_durable = true,
 	.permissions = REDIS_PERMISSIONS,
 	.options = DURABLE_OPTIONS("redis"),
@@ -244,18 +246,17 @@ is_free(const struct cluster_setup *s, const struct setup_node *node, uint16_t p
 	return owner_of_port(s, node, port) == NULL && !is_bound(node, port);
 }
 
-/* Whether NODE can have its ports. If a further port follows the client port, NODE also needs the
- * next port, and leaves a gap after the previous node. */
+/* Whether NODE can have its ports. With a replica port, NODE also needs the port after
+ * PORT, and leaves a gap after the previous node. */
 static bool
 has_room(const struct cluster_setup *s, const struct setup_node *node, uint16_t port)
 {
 	const struct setup_node *previous = owner_of_port(s, node, (uint16_t)(port - 1));
 	const bool is_adjacent = previous != NULL && previous->port == port - 1;
 
-	for (unsigned i = 0; i < FURTHER_PORTS; i++)
-		if (s->kind->has_port[i] && further_ports[i].first == 0 &&
-		    (is_adjacent || !is_free(s, node, (uint16_t)(port + 1))))
-			return false;
+	if (s->kind->has_port[FURTHER_REPLICA] &&
+	    (is_adjacent || !is_free(s, node, (uint16_t)(port + 1))))
+		return false;
 	return is_free(s, node, port) && is_free(s, node, (uint16_t)(port + TOPOLOGY_PEER_PORT));
 }
 
@@ -298,6 +299,15 @@ choose_http_port(const struct cluster_setup *s, struct setup_node *node, uint16_
 		    node->name);
 }
 
+/* The distance leaves room for the sentinel ports of further nodes on the machine. */
+static unsigned
+first_sentinel_replica_port(const struct setup_node *node)
+{
+	const unsigned sentinel = node->further_ports[FURTHER_SENTINEL], distance = 100;
+
+	return sentinel + 2 * distance <= UINT16_MAX ? sentinel + distance : sentinel - distance;
+}
+
 /* By default, a later node follows the first one, so that the same firewall rules fit. */
 static void
 choose_further_port(
@@ -305,14 +315,23 @@ choose_further_port(
 {
 	unsigned first = wanted;
 
-	if (further_ports[id].first == 0)
+	if (id == FURTHER_REPLICA)
 		first = node->port + 1u;
+	else if (id == FURTHER_SENTINEL_REPLICA)
+		first = first_sentinel_replica_port(node);
 	else if (first == 0)
 		first = s->nodes[0].is_selected ? further_ports[id].first
 						: s->nodes[0].further_ports[id];
 	if ((node->further_ports[id] = next_free_port(s, node, first)) == 0)
 		die(STATUS_USAGE, "no %s port is left for %s; choose lower ports",
 		    further_ports[id].purpose, node->name);
+}
+
+/* Later nodes get the ports that the first has, because the firewall may allow no others. */
+static bool
+gets_port(const struct cluster_setup *s, unsigned first, unsigned id)
+{
+	return first == 0 ? s->kind->has_port[id] : s->nodes[0].further_ports[id] != 0;
 }
 
 /* Runs after all new nodes have their client and peer ports, which the user may have chosen. */
@@ -326,7 +345,7 @@ choose_other_ports(struct cluster_setup *s, unsigned first, const struct first_p
 	for (unsigned i = first; i < s->count; i++)
 		choose_http_port(s, &s->nodes[i], http_port);
 	for (unsigned id = 0; id < FURTHER_PORTS; id++)
-		for (unsigned i = first; s->kind->has_port[id] && i < s->count; i++)
+		for (unsigned i = first; gets_port(s, first, id) && i < s->count; i++)
 			choose_further_port(s, &s->nodes[i], id, wanted->further[id]);
 }
 
@@ -573,6 +592,14 @@ load_port(const struct setup_node *node, json_t *saved, const char *key)
 	return (uint16_t)port;
 }
 
+/* Releases before 0.6.0 wrote no sentinel replica port. */
+static bool
+predates_port(json_t *saved, unsigned id)
+{
+	return id == FURTHER_SENTINEL_REPLICA &&
+	    json_object_get(saved, further_ports[id].key) == NULL;
+}
+
 static void
 load_node(struct cluster_setup *s, json_t *saved)
 {
@@ -581,7 +608,7 @@ load_node(struct cluster_setup *s, json_t *saved)
 	(void)parse_entry(node, string_in(saved, "entry"), s->kind->port);
 	node->http_port = load_port(node, saved, "http_port");
 	for (unsigned i = 0; i < FURTHER_PORTS; i++)
-		if (s->kind->has_port[i])
+		if (s->kind->has_port[i] && !predates_port(saved, i))
 			node->further_ports[i] = load_port(node, saved, further_ports[i].key);
 	s->count++;
 }

@@ -13,13 +13,13 @@
 #define SETUP_FILE "admin/setup.json"
 
 /* The ports that a kind can have beside the client, peer and HTTP ports. */
-enum further_port_id { FURTHER_SENTINEL, FURTHER_REPLICA, FURTHER_PORTS };
+enum further_port_id { FURTHER_SENTINEL, FURTHER_REPLICA, FURTHER_SENTINEL_REPLICA, FURTHER_PORTS };
 
 struct further_port {
 	const char *key;     /* in SETUP_FILE and in --json */
 	const char *setting; /* in ringcached.conf */
 	const char *purpose; /* in the list of nodes */
-	uint16_t first;      /* on each machine, or 0 for the port after the node's client port */
+	uint16_t first;      /* on each machine, or 0 if it follows from another port of the node */
 };
 
 extern const struct further_port further_ports[FURTHER_PORTS];

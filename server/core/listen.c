@@ -330,7 +330,7 @@ add_address(struct listen *l, const struct address *address, enum port_role role
 	if (result == EADDRINUSE && role != PORT_CLIENT)
 		log_error("port %d is that of %s, which can specify another%s",
 		    port_of(address, l->port), redis_port_option(role),
-		    role == PORT_SENTINEL
+		    role >= PORT_SENTINEL
 			? ""
 			: ". Each node on a machine needs a cluster port and a replica port, which by default is the cluster port + 1");
 	return result;

@@ -6,6 +6,8 @@
  *
  *	[node id 8][offset 8][cluster port 8][replica port 8][sentinel port 8][length 4][host]
  *
+ * With the flag HAS_ALL_PORTS, [sentinel replica port 8] follows the sentinel port.
+ *
  * What a node says of itself replaces all else. What it says of others only fills gaps.
  */
 #include "server/resp/announce.h"
@@ -25,6 +27,9 @@
 
 /* Nodes announce themselves before they join, and stay in the table after they have left. */
 #define ENTRIES_MAX (2 * TOPOLOGY_NODES_MAX)
+
+/* A flag of the frame, since FRAME_VERSION_0_6. */
+#define HAS_ALL_PORTS 1u
 
 struct entry {
 	uint64_t node_id;
@@ -206,18 +211,24 @@ announced_id(
 
 /* ---------------------------------------------------------------- between nodes */
 
+static enum port_role
+last_port(unsigned flags)
+{
+	return flags & HAS_ALL_PORTS ? PORT_SENTINEL_REPLICA : PORT_SENTINEL;
+}
+
 static void
-write_entry(struct buffer *body, const struct entry *e)
+write_entry(struct buffer *body, unsigned flags, const struct entry *e)
 {
 	buffer_append_u64(body, e->node_id);
 	buffer_append_u64(body, (uint64_t)(int64_t)e->offset);
-	for (enum port_role role = PORT_CLUSTER; role < PORT_ROLES; role++)
+	for (enum port_role role = PORT_CLUSTER; role <= last_port(flags); role++)
 		buffer_append_u64(body, e->said.ports[role]);
 	buffer_append_counted(body, slice_of_string(e->said.host));
 }
 
 static bool
-take_entry(struct slice *body, struct entry *e)
+take_entry(struct slice *body, unsigned flags, struct entry *e)
 {
 	struct slice host;
 	uint64_t number;
@@ -227,7 +238,7 @@ take_entry(struct slice *body, struct entry *e)
 	    (int64_t)number < -UINT16_MAX || (int64_t)number > UINT16_MAX)
 		return false;
 	e->offset = (int32_t)number;
-	for (enum port_role role = PORT_CLUSTER; role < PORT_ROLES; role++) {
+	for (enum port_role role = PORT_CLUSTER; role <= last_port(flags); role++) {
 		if (!slice_take_u64(body, &number) || number > UINT16_MAX)
 			return false;
 		e->said.ports[role] = (uint16_t)number;
@@ -243,17 +254,18 @@ announce(struct link *l)
 	const struct worker *w = link_worker(l);
 	struct announcements *a = w->server->resp->announcements;
 	const struct entry own = own_entry(w), blank = {0};
+	const uint8_t flags = link_version(l) >= FRAME_VERSION_0_6 ? HAS_ALL_PORTS : 0;
 	struct buffer body = {0};
 	unsigned index;
 
-	write_entry(&body, &own);
+	write_entry(&body, flags, &own);
 	lock_take(&a->lock);
 	for (unsigned i = 0; i < a->count; i++)
 		if (!is_same(&a->entries[i], &blank) &&
 		    topology_find_id(w->cluster->topology, a->entries[i].node_id, &index))
-			write_entry(&body, &a->entries[i]);
+			write_entry(&body, flags, &a->entries[i]);
 	lock_release(&a->lock);
-	if (body.failed || !link_write(l, FRAME_ANNOUNCE, 0, 0, buffer_bytes(&body)))
+	if (body.failed || !link_write(l, FRAME_ANNOUNCE, flags, 0, buffer_bytes(&body)))
 		link_break(l, "out of memory");
 	buffer_fini(&body);
 }
@@ -283,7 +295,8 @@ announce_on_frame(struct link *l, const struct frame *frame)
 	for (bool is_first = true; body.len > 0; is_first = false) {
 		struct entry e;
 
-		if (!take_entry(&body, &e) || (is_first && e.node_id != link_node_id(l)))
+		if (!take_entry(&body, frame->flags, &e) ||
+		    (is_first && e.node_id != link_node_id(l)))
 			return false;
 		if (w->server->resp != NULL && e.node_id != w->cluster->cluster->node_id)
 			learn(w, &e, is_first);

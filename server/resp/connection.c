@@ -147,7 +147,10 @@ describe_server(struct conn *c)
 	resp_bulk_string(c, resp_mode(c));
 	if (has_role) {
 		resp_bulk_string(c, "role");
-		resp_bulk_string(c, c->session->port == PORT_REPLICA ? "replica" : "master");
+		resp_bulk_string(c,
+		    c->session->port == PORT_REPLICA || sentinel_reports_replica(c, ASKED_BY_INFO)
+			? "replica"
+			: "master");
 	}
 	resp_bulk_string(c, "modules");
 	resp_array(c, 0);

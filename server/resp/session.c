@@ -46,7 +46,8 @@ resp_session_of(struct conn *c)
 		return s;
 	*s = (struct resp_session){
 	    .id = c->inner ? 0 : next_id(w), .created = w->now, .last_op = OP_RESP_EMPTY};
-	if (!c->inner && c->from != NULL)
+	/* The sentinel replica port differs from the client port only in sentinel/role.c. */
+	if (!c->inner && c->from != NULL && c->from->role != PORT_SENTINEL_REPLICA)
 		s->port = c->from->role;
 	lock_take(&w->conns_lock);
 	c->session = s;

@@ -123,6 +123,8 @@ struct resp_session {
 	/* See slots/redirect.c. */
 	struct moved_slots *moved; /* from malloc; NULL: none */
 	bool should_move;          /* see sentinel/minority.c */
+	bool follows_roles;        /* see sentinel/role.c */
+	bool was_told_master;      /* likewise */
 	bool has_unsafe_batch;     /* see convoy/write_convoy.c */
 	uint8_t convoy_halvings;   /* likewise */
 	uint16_t

@@ -15,8 +15,8 @@
 static int64_t
 port_of(const struct settings *s, enum port_role role)
 {
-	const int64_t ports[PORT_ROLES] = {
-	    s->port, s->redis_cluster_port, s->redis_replica_port, s->sentinel_port};
+	const int64_t ports[PORT_ROLES] = {s->port, s->redis_cluster_port, s->redis_replica_port,
+	    s->sentinel_port, s->sentinel_replica_port};
 
 	return ports[role];
 }
@@ -31,8 +31,8 @@ redis_port(const struct settings *s, enum port_role role)
 const char *
 redis_port_option(enum port_role role)
 {
-	static const char *const options[PORT_ROLES] = {
-	    "--port", "--redis-cluster-port", "--redis-replica-port", "--sentinel-port"};
+	static const char *const options[PORT_ROLES] = {"--port", "--redis-cluster-port",
+	    "--redis-replica-port", "--sentinel-port", "--sentinel-replica-port"};
 
 	return options[role];
 }
@@ -196,6 +196,8 @@ redis_ports_check(struct settings *s, char *error)
 {
 	if (s->redis_cluster_port == 0 && s->redis_replica_port != 0)
 		return fail(error, "--redis-replica-port requires --redis-cluster-port");
+	if (s->sentinel_port == 0 && s->sentinel_replica_port != 0)
+		return fail(error, "--sentinel-replica-port requires --sentinel-port");
 	if (s->redis_cluster_port == UINT16_MAX && s->redis_replica_port == 0)
 		return fail(error, "--redis-cluster-port=65535 requires --redis-replica-port");
 	if (s->redis_cluster_port != 0 && s->redis_replica_port == 0)

@@ -12,10 +12,11 @@ struct settings;
 
 /* What a node appears as to the Redis clients of one port. The numbers are on the wire. */
 enum port_role {
-	PORT_CLIENT,   /* a standalone server with all keys */
-	PORT_CLUSTER,  /* a primary of a Redis Cluster */
-	PORT_REPLICA,  /* the replica of that primary */
-	PORT_SENTINEL, /* a sentinel */
+	PORT_CLIENT,           /* a standalone server with all keys */
+	PORT_CLUSTER,          /* a primary of a Redis Cluster */
+	PORT_REPLICA,          /* the replica of that primary */
+	PORT_SENTINEL,         /* a sentinel */
+	PORT_SENTINEL_REPLICA, /* as PORT_CLIENT, but a replica unless it is the sentinels' master */
 	PORT_ROLES
 };
 

@@ -74,6 +74,12 @@ def redis_ports(helm, chance):
     assert "sentinel-anonymous" in config_of(helm.render(sentinel=anonymous))
     helm.refuse("0.5.0", sentinel=anonymous, image={"tag": "0.4.0"})
     helm.refuse("no effect", sentinel={"anonymous": True})
+    with_role = {"enabled": True, "replicaRole": True}
+    objects = helm.render(profile="redis", sentinel=with_role)
+    assert_exposed(objects, 6379, [26379, 26479])
+    assert_settings(helm, objects, "sentinel-replica-port 26479")
+    helm.refuse("0.6.0", sentinel=with_role, image={"tag": "0.5.0"})
+    helm.refuse("no effect", sentinel={"replicaRole": True})
     helm.refuse("0.4.0", sentinel={"enabled": True}, image={"tag": "0.3.0"})
     helm.refuse("no effect", announce={"domain": "example.com"})
 

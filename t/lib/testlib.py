@@ -118,7 +118,7 @@ HUNG_UP = (ConnectionResetError, BrokenPipeError, ssl.SSLEOFError)
 # For run_again. Without the configuration of the system, which may want curves that cost milliseconds a connection.
 WITH_TLS = {"RINGCACHED_TLS": "1", "OPENSSL_CONF": os.devnull}
 NAMES = ("localhost", "cache1", "cache2", "cache-0.svc", "cache-1.svc")
-REDIS_PORT_OPTIONS = ("--redis-cluster-port=", "--redis-replica-port=", "--sentinel-port=")
+REDIS_PORT_OPTIONS = ("--redis-cluster-port=", "--redis-replica-port=", "--sentinel-port=", "--sentinel-replica-port=")
 # Where servers speak TLS.
 tls_ports = set()
 

@@ -217,7 +217,7 @@ def init_cluster(security, kind, options="", prepare=None):
     """Sets up the cluster of the page doc/security.md. To save time, the nodes are small."""
     security.substitute("ringctl init queue", "ringctl init " + kind)
     if kind == "redis":
-        security.substitute("(peers) and", "(peers), 26379 (Sentinel) and")
+        security.substitute("(peers) and", "(peers), 26379 (Sentinel), 26479 (Sentinel replica) and")
     security.run("Set up a secure cluster", 0, 1)
     for config in security.machines.home.glob("ringcache-cluster/*/ringcached.conf"):
         config.write_text(config.read_text() + "threads 1\nmemory-limit 64\n" + options)

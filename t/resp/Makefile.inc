@@ -52,7 +52,7 @@ CRITERION_UNIT += t/resp/test_flush
 SCRIPT_TESTS += t/resp/flush.py
 SCRIPT_TESTS += t/resp/large_payloads.py
 
-SCRIPT_TESTS += t/resp/own_writes.py t/resp/sentinel_faults.py t/resp/sentinel_replies.py
+SCRIPT_TESTS += t/resp/own_writes.py t/resp/sentinel_faults.py t/resp/sentinel_replies.py t/resp/sentinel_roles.py
 
 SCRIPT_TESTS += t/resp/sort.py t/resp/finding_keys.py t/resp/valkey_options.py t/resp/conditional_sets.py
 EXTRA_DIST += t/resp/diff_sort.py

@@ -111,7 +111,7 @@ class Init(unittest.TestCase):
         self.assertIn("a:26379,a:26381,[fd00::3]:26379", first["hints"][0]["text"])
         self.assert_refused("add a:26381", "redis2 already has")
         self.assert_refused("renew --sentinel-port=1", "only to new nodes")
-        self.assertIn("26380 (peers), 26381 (Sentinel) and 9151", self.ringctl("init", "add", "b", "--sentinel-port=5000").stdout)
+        self.assertIn("26380 (peers), 26381 (Sentinel), 26481 (Sentinel replica) and 9151", self.ringctl("init", "add", "b", "--sentinel-port=5000").stdout)
         self.init("remove", "redis1")
         self.init("renew")
         last = self.init("add", "a:7000")

@@ -462,7 +462,7 @@ test_stats(void **state)
 	    "witness no\nminority readonly\nstate_dir NULL\nauthority NULL\nauthority_ca NULL\nauthority_cert NULL\nauthority_key NULL\n"
 	    "authority_login NULL\nreplace_after 60\nresync_interval 3600\nrecover_wait 10\n"
 	    "slow_threshold 10000\nslow_length 256\ndatabases 16\nsubscriber_buffer 33554432\nbcast yes\n"
-	    "redis_cluster_port 0\nredis_replica_port 0\nsentinel_port 0\nsentinel_names NULL\nannounce NULL\n"
+	    "redis_cluster_port 0\nredis_replica_port 0\nsentinel_port 0\nsentinel_replica_port 0\nsentinel_names NULL\nannounce NULL\n"
 	    "scripts no\nscript_timeout 5000\nmax_script_time 600000\nscript_memory 67108864\nlog_format text\n";
 	struct stats_seen seen = {.len = 0};
 	struct settings s;

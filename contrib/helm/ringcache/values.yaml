@@ -226,6 +226,8 @@ sentinel:
   names: []
   # Tell the pods' addresses to clients that send no sentinel password. Keys still require a login.
   anonymous: false
+  # List the replicas at port 26479, where they report the replica role. StackExchange.Redis needs that to fail over.
+  replicaRole: false
 
 # Cluster and Sentinel clients are told an address for each pod, by default its name in Kubernetes' DNS.
 announce:

@@ -493,6 +493,7 @@ struct info_survey {
 	struct survey survey;
 	bool wanted[SECTIONS];
 	bool must_ask, must_ask_primary;
+	unsigned delay_ms;
 	bool asks_primary; /* in the present round */
 	struct buffer primary_memory;
 	struct keyspace_counts counts;
@@ -545,6 +546,11 @@ info_step(struct survey *survey)
 	struct info_survey *s = (void *)survey;
 	unsigned primary = 0;
 
+	if (s->delay_ms != 0) {
+		survey_rest(survey, s->delay_ms);
+		s->delay_ms = 0;
+		return true;
+	}
 	s->asks_primary = s->must_ask_primary && find_primary(survey->conn->worker, &primary);
 	s->must_ask_primary = false;
 	if (s->asks_primary) {
@@ -588,6 +594,8 @@ want(struct info_survey *s, struct slice word)
 	const bool usual = resp_word_is(word, "default");
 	const bool is_sentinel = s->survey.conn->session->port == PORT_SENTINEL;
 
+	if (resp_word_is(word, "replication"))
+		s->delay_ms += sentinel_note_role_question(s->survey.conn);
 	for (size_t i = 0; i < SECTIONS; i++) {
 		if (sections[i].where == (is_sentinel ? NOT_ON_SENTINEL : ONLY_ON_SENTINEL))
 			continue;

@@ -89,15 +89,15 @@ static void
 compare_node(const struct change *ch, const struct view_node *before, const struct view_node *after,
     enum port_role role)
 {
-	const bool is_reset = role == PORT_CLIENT && ch->has_switched;
+	const bool is_reset = role == PORT_SENTINEL_REPLICA && ch->has_switched;
 
 	if (!after->is_up) {
 		if (before != NULL &&
 		    (before->is_up || (is_reset && before->id == ch->before->node->id)))
 			report(ch, EVENT_DOWN, after, role);
 	} else if (before == NULL || before->is_new || is_reset || has_moved(before, after, role)) {
-		report(
-		    ch, role == PORT_CLIENT ? EVENT_NEW_REPLICA : EVENT_NEW_SENTINEL, after, role);
+		report(ch, role == PORT_SENTINEL ? EVENT_NEW_SENTINEL : EVENT_NEW_REPLICA, after,
+		    role);
 	} else if (!before->is_up) {
 		report(ch, EVENT_UP, after, role);
 	}
@@ -108,7 +108,7 @@ compare_roles(
     const struct change *ch, const struct view_node *before, const struct view_node *after)
 {
 	if (view_is_replica(after, ch->after->node))
-		compare_node(ch, before, after, PORT_CLIENT);
+		compare_node(ch, before, after, PORT_SENTINEL_REPLICA);
 	if (view_is_sentinel(after))
 		compare_node(ch, before, after, PORT_SENTINEL);
 }

@@ -9,12 +9,26 @@
 
 #define SENTINEL_WORKERS_MAX 256u
 
+/* What one worker knows of its node's role: see role.c. Times are those of link_now. */
+struct role_state {
+	uint64_t master, late_master; /* node ids; they differ only soon after MASTER_SINCE */
+	uint64_t master_since;
+	bool is_master, is_late_master; /* this node is that one, and serves */
+
+	struct view_basis basis;
+	uint64_t changed;    /* when BASIS or LATE_MASTER last changed */
+	unsigned announced;  /* how often since then */
+	bool may_have_stale; /* a connection may not know of that change yet */
+};
+
 /* server->resp->sentinel. */
 struct sentinel {
 	uint32_t unknown_names; /* atomic: how often clients have asked for one */
 
 	/* Each is for its worker alone, and NULL while that worker has no subscriber. */
 	struct audience *audiences[SENTINEL_WORKERS_MAX];
+
+	struct role_state roles[SENTINEL_WORKERS_MAX]; /* each for its worker alone */
 };
 
 /* ---------------------------------------------------------------- events.c */

@@ -14,12 +14,30 @@
 #define COMMON_FIELDS 11u
 #define SERVER_FIELDS 3u
 
+static struct view *
+view_for(const struct conn *c)
+{
+	struct view *v = view_new(c);
+
+	if (v != NULL && c->session->follows_roles)
+		view_adapt_to_roles(v);
+	return v;
+}
+
 /* ---------------------------------------------------------------- counts */
 
+/* A client that follows roles sets a second master aside for good, and copes badly with a later
+ * master that it has not been told of. */
 static bool
-is_listed_replica(const struct view_node *n, const struct view_master *m)
+is_listed_replica(const struct view *v, const struct view_node *n, const struct view_master *m)
 {
-	return n->is_up && view_is_replica(n, m->node);
+	if (!view_is_replica(n, m->node))
+		return false;
+	if (v->is_by_role)
+		return n->reports_role;
+	if (n->reports_role && n == v->masters[0].node)
+		return false; /* it reports the role master */
+	return n->is_up;
 }
 
 static unsigned
@@ -28,7 +46,7 @@ count_replicas(const struct view *v, const struct view_master *m)
 	unsigned count = 0;
 
 	for (unsigned i = 0; i < v->count; i++)
-		count += is_listed_replica(&v->nodes[i], m);
+		count += is_listed_replica(v, &v->nodes[i], m);
 	return count;
 }
 
@@ -73,12 +91,12 @@ static void
 begin_entry(struct conn *c, struct slice name, const struct view_node *n, enum port_role role,
     const char *flags, unsigned more)
 {
-	resp_map(c, COMMON_FIELDS + (role == PORT_CLIENT ? SERVER_FIELDS : 0) + more);
+	resp_map(c, COMMON_FIELDS + (role != PORT_SENTINEL ? SERVER_FIELDS : 0) + more);
 	resp_bulk_string(c, "name");
 	resp_bulk(c, name);
 	text_field(c, "ip", n->told.host);
 	number_field(c, "port", n->told.ports[role]);
-	text_field(c, "runid", role == PORT_CLIENT ? n->server_id : n->sentinel_id);
+	text_field(c, "runid", role != PORT_SENTINEL ? n->server_id : n->sentinel_id);
 	text_field(c, "flags", flags);
 	number_field(c, "link-pending-commands", 0);
 	number_field(c, "link-refcount", 1);
@@ -86,10 +104,10 @@ begin_entry(struct conn *c, struct slice name, const struct view_node *n, enum p
 	number_field(c, "last-ok-ping-reply", n->quiet_ms);
 	number_field(c, "last-ping-reply", n->quiet_ms);
 	number_field(c, "down-after-milliseconds", c->worker->server->settings->peer_timeout);
-	if (role != PORT_CLIENT)
+	if (role == PORT_SENTINEL)
 		return;
 	number_field(c, "info-refresh", n->quiet_ms);
-	text_field(c, "role-reported", strcmp(flags, "slave") == 0 ? "slave" : "master");
+	text_field(c, "role-reported", role == PORT_CLIENT ? "master" : "slave");
 	number_field(c, "role-reported-time", n->quiet_ms);
 }
 
@@ -113,10 +131,11 @@ reply_replica(struct conn *c, const struct view_node *n, const struct view_maste
 {
 	char name[VIEW_ADDRESS_MAX];
 
-	begin_entry(
-	    c, slice_of_string(view_name(n, PORT_CLIENT, name)), n, PORT_CLIENT, "slave", 7);
+	begin_entry(c, slice_of_string(view_name(n, PORT_SENTINEL_REPLICA, name)), n,
+	    PORT_SENTINEL_REPLICA, n->is_up ? "slave" : "s_down,slave", 7);
 	number_field(c, "master-link-down-time", 0);
-	text_field(c, "master-link-status", n->is_in_sync && !m->is_down ? "ok" : "err");
+	text_field(
+	    c, "master-link-status", n->is_up && n->is_in_sync && !m->is_down ? "ok" : "err");
 	text_field(c, "master-host", m->node->told.host);
 	number_field(c, "master-port", m->node->told.ports[PORT_CLIENT]);
 	number_field(c, "slave-priority", 100);
@@ -158,7 +177,7 @@ reply_replicas(struct conn *c, const struct view *v, const struct view_master *m
 
 	resp_array(c, lists ? count_replicas(v, m) : 0);
 	for (unsigned i = 0; lists && i < v->count; i++)
-		if (is_listed_replica(&v->nodes[i], m))
+		if (is_listed_replica(v, &v->nodes[i], m))
 			reply_replica(c, &v->nodes[i], m);
 }
 
@@ -213,7 +232,7 @@ static void
 reply_for_name(const struct resp_call *call, name_reply *reply)
 {
 	struct conn *c = call->conn;
-	struct view *v = view_new(c);
+	struct view *v = view_for(c);
 	unsigned i = 0;
 
 	if (v == NULL) {
@@ -269,7 +288,7 @@ resp_exec_sentinel_ckquorum(const struct resp_call *call)
 void
 resp_exec_sentinel_masters(const struct resp_call *call)
 {
-	struct view *v = view_new(call->conn);
+	struct view *v = view_for(call->conn);
 
 	if (v == NULL) {
 		resp_memory_error(call->conn);
@@ -320,7 +339,7 @@ sentinel_exec_role(const struct resp_call *call)
 void
 sentinel_write_info(struct buffer *text, struct conn *c)
 {
-	struct view *v = view_new(c);
+	struct view *v = view_for(c);
 
 	if (v == NULL) {
 		text->failed = true;

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct announced;
 struct buffer;
 struct conn;
 struct resp_call;
@@ -43,6 +44,21 @@ void sentinel_note_outage(const struct conn *c);
 
 /* If this node has no quorum, closes such connections after their replies. Call it at each tick. */
 void sentinel_dismiss_clients(struct worker *w);
+
+/* HELLO counts as INFO. A client checks with ROLE that the sentinels' master is one. */
+enum role_question { ASKED_BY_INFO, ASKED_BY_ROLE };
+
+/* Whether C is at the sentinel replica port, and is to be told that this node is a replica. */
+bool sentinel_reports_replica(const struct conn *c, enum role_question question);
+
+/* C asks for `INFO replication` by name, on any port. Returns the milliseconds that the reply should wait. */
+unsigned sentinel_note_role_question(const struct conn *c);
+
+/* Writes the address of the master that such a replica reports, and returns whether it is up. */
+bool sentinel_find_master(const struct conn *c, struct announced *master);
+
+/* Makes the clients of that port notice a new role. Call it along with sentinel_tick. */
+void sentinel_role_tick(struct worker *w);
 
 /* Whether, by T, sentinels with the settings S send any clients to the node NODE_ID. Any thread. */
 bool sentinel_is_master(const struct settings *s, const struct topology *t, uint64_t node_id);

@@ -79,8 +79,8 @@ peer_is_up(struct worker *w, unsigned node)
 	return l != NULL && link_up(l);
 }
 
-static void
-basis_of(struct worker *w, struct view_basis *basis)
+void
+view_basis_of(struct worker *w, struct view_basis *basis)
 {
 	const struct cluster_worker *cw = w->cluster;
 
@@ -93,14 +93,40 @@ basis_of(struct worker *w, struct view_basis *basis)
 }
 
 bool
+view_basis_equal(const struct view_basis *a, const struct view_basis *b)
+{
+	return a->epoch == b->epoch && a->announced_version == b->announced_version &&
+	    a->has_quorum == b->has_quorum && memcmp(a->is_up, b->is_up, sizeof(a->is_up)) == 0;
+}
+
+bool
 view_is_current(const struct view *v, struct worker *w)
 {
 	struct view_basis now;
 
-	basis_of(w, &now);
-	return now.epoch == v->basis.epoch && now.announced_version == v->basis.announced_version &&
-	    now.has_quorum == v->basis.has_quorum &&
-	    memcmp(now.is_up, v->basis.is_up, sizeof(now.is_up)) == 0;
+	view_basis_of(w, &now);
+	return view_basis_equal(&now, &v->basis);
+}
+
+uint64_t
+view_first_master(const struct worker *w)
+{
+	struct sentinel_names names;
+	unsigned master;
+
+	sentinel_names_of(w->server->settings, &names);
+	(void)find_master(w->cluster->topology, names.list[0], &master);
+	return topology_node(w->cluster->topology, master)->id;
+}
+
+bool
+view_serves(const struct worker *w, const struct view_basis *basis, uint64_t node_id)
+{
+	const struct topology *t = w->cluster->topology;
+	unsigned node;
+
+	return basis->has_quorum && topology_find_id(t, node_id, &node) && basis->is_up[node] &&
+	    serves_keys(topology_node(t, node));
 }
 
 /* ---------------------------------------------------------------- views */
@@ -116,6 +142,10 @@ describe_node(const struct conn *c, struct view *v, unsigned index)
 	*n =
 	    (struct view_node){.is_self = true, .is_up = v->basis.is_up[index], .is_in_sync = true};
 	announced_node(c, index, &n->told);
+	n->reports_role = w->server->settings->sentinel_replica_port != 0 &&
+	    n->told.ports[PORT_SENTINEL_REPLICA] != 0;
+	if (!n->reports_role)
+		n->told.ports[PORT_SENTINEL_REPLICA] = n->told.ports[PORT_CLIENT];
 	announced_id(w, index, PORT_CLIENT, n->server_id);
 	announced_id(w, index, PORT_SENTINEL, n->sentinel_id);
 	if (w->cluster == NULL)
@@ -139,7 +169,8 @@ view_new(const struct conn *c)
 
 	if (v == NULL)
 		return NULL;
-	basis_of(w, &v->basis);
+	view_basis_of(w, &v->basis);
+	v->is_by_role = false;
 	v->count = count;
 	for (unsigned i = 0; i < count; i++)
 		describe_node(c, v, i);
@@ -152,6 +183,16 @@ view_new(const struct conn *c)
 		    &v->nodes[master], !serves || !v->basis.is_up[master] || !v->basis.has_quorum};
 	}
 	return v;
+}
+
+void
+view_adapt_to_roles(struct view *v)
+{
+	v->is_by_role = true;
+	for (unsigned i = 0; i < v->count; i++)
+		v->nodes[i].told.ports[PORT_CLIENT] = v->nodes[i].told.ports[PORT_SENTINEL_REPLICA];
+	for (unsigned i = 1; i < v->names.count; i++)
+		v->masters[i] = v->masters[0];
 }
 
 const char *

@@ -18,12 +18,14 @@
 
 struct view_node {
 	uint64_t id;
-	struct announced told;
+	struct announced
+	    told; /* at PORT_SENTINEL_REPLICA, the port at which it is listed as a replica */
 	char server_id[ANNOUNCED_ID_DIGITS + 1], sentinel_id[ANNOUNCED_ID_DIGITS + 1];
 	uint64_t quiet_ms; /* since the worker last heard from it */
 	bool is_self, is_up, is_witness;
-	bool is_in_sync; /* it is not drained, and has not failed over */
-	bool is_new;     /* for events.c: it has not been up since it joined */
+	bool reports_role; /* that port is not just its client port */
+	bool is_in_sync;   /* it is not drained, and has not failed over */
+	bool is_new;       /* for events.c: it has not been up since it joined */
 };
 
 /* What changes a view. Two that are equal make the same view, apart from view_node.quiet_ms. */
@@ -40,12 +42,26 @@ struct view {
 		const struct view_node *node;
 		bool is_down;
 	} masters[SENTINEL_NAMES_MAX]; /* in the order of NAMES */
+	bool is_by_role;               /* see view_adapt_to_roles */
 	unsigned count;
 	struct view_node nodes[]; /* in the order of the topology */
 };
 
 /* Returns the present view of C's worker, which the caller frees. NULL if memory is out. */
 struct view *view_new(const struct conn *c);
+
+/* Changes V for a client that follows roles (role.c). Such a client must know each node by one
+ * address, and a node has only one role, so all names get the master of the first. */
+void view_adapt_to_roles(struct view *v);
+
+void view_basis_of(struct worker *w, struct view_basis *basis);
+bool view_basis_equal(const struct view_basis *a, const struct view_basis *b);
+
+/* Returns the id of the first name's master. W is in a cluster. */
+uint64_t view_first_master(const struct worker *w);
+
+/* Whether the node NODE_ID is up and serves keys, by BASIS, which is W's present one. */
+bool view_serves(const struct worker *w, const struct view_basis *basis, uint64_t node_id);
 
 /* Whether V is still the view of W. */
 bool view_is_current(const struct view *v, struct worker *w);

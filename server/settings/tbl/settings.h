@@ -539,6 +539,8 @@ SETTING(redis_replica_port, U32, OWN, ACTS, 0, "redis-replica-port", 0, 0, 65535
     "TCP port on which this node appears to Redis Cluster clients as its own replica; 0 uses the port after --redis-cluster-port")
 SETTING(sentinel_port, U32, OWN, ACTS, 0, "sentinel-port", 0, 0, 65535, "port", "sentinel_port", NULL,
     "TCP port for Redis Sentinel clients, on which this node appears as a sentinel; 0 disables it")
+SETTING(sentinel_replica_port, U32, OWN, ACTS, 0, "sentinel-replica-port", 0, 0, 65535, "port", "sentinel_replica_port", NULL,
+    "TCP port on which this node reports the replica role unless it is the master, and at which sentinels list it as a replica. StackExchange.Redis needs it to fail over. Set it on all nodes; 0 disables it")
 SETTING(sentinel_names, LIST, OWN, ACTS, 0, "sentinel-names", NULL, 0, 0, "names", "sentinel_names", NULL,
     "comma-separated master names that the sentinel port knows (default: mymaster)")
 SETTING(sentinel_anonymous, BOOL, OWN, ACTS, 0, "sentinel-anonymous", false, 0, 0, "", NULL, NULL,

@@ -29,6 +29,9 @@ redis-cluster-port {{ . }}
 {{- with include "ringcache.sentinelPort" . }}
 sentinel-port {{ . }}
 {{- end }}
+{{- with get (include "ringcache.redisPorts" . | fromYaml) "sentinel-role" }}
+sentinel-replica-port {{ . }}
+{{- end }}
 {{- with (.Values.sentinel).names }}
 sentinel-names {{ join "," . }}
 {{- end }}

@@ -30,6 +30,9 @@ redis-replica: {{ add1 . | quote }}
 {{- end }}
 {{- with include "ringcache.sentinelPort" . }}
 sentinel: {{ . | quote }}
+{{- if $.Values.sentinel.replicaRole }}
+sentinel-role: "26479"
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -60,6 +63,10 @@ sentinel: {{ . | quote }}
 {{- fail "sentinel.anonymous has no effect without sentinel.enabled=true" -}}
 {{- else if and (.Values.sentinel).anonymous (regexMatch "^v?0\\.4($|[^0-9])" (include "ringcache.tag" .)) -}}
 {{- fail (printf "sentinel.anonymous requires image.tag 0.5.0 or later, not %s" (include "ringcache.tag" .)) -}}
+{{- else if and (.Values.sentinel).replicaRole (not (.Values.sentinel).enabled) -}}
+{{- fail "sentinel.replicaRole has no effect without sentinel.enabled=true" -}}
+{{- else if and (.Values.sentinel).replicaRole (regexMatch "^v?0\\.[45]($|[^0-9])" (include "ringcache.tag" .)) -}}
+{{- fail (printf "sentinel.replicaRole requires image.tag 0.6.0 or later, not %s" (include "ringcache.tag" .)) -}}
 {{- else if and (or $announce.podIP (and $announce.domain (not (.Values.region).name))) (not $ports) -}}
 {{- fail "announce has no effect without profile=redis-cluster, redisCluster.enabled or sentinel.enabled; announce.domain also serves region.name" -}}
 {{- else if and $announce.podIP $announce.domain -}}
