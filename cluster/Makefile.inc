@@ -53,6 +53,7 @@ cluster_libcluster_a_SOURCES += \
 	cluster/health/capacity.c cluster/health/capacity.h \
 	cluster/health/causes.c cluster/health/causes.h \
 	cluster/health/facts.c cluster/health/facts.h \
+	cluster/health/failback_need.c cluster/health/failback_need.h \
 	cluster/health/problems.c cluster/health/problems.h \
 	cluster/health/remedy.c cluster/health/remedy.h \
 	cluster/health/stop_check.c cluster/health/stop_check.h \

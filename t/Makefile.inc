@@ -203,6 +203,7 @@ PLAIN_INSTEAD += t/bench/large.py t/bench/commands.py t/cli/test_flags.py t/cli/
 	t/types/full_queues.py t/slab/test_compressor t/slab/test_restart_by_page t/slab/test_storm_by_page
 # These scripts kill or pause nodes. Under a sanitizer they cost two to four times as much:
 PLAIN_INSTEAD += t/cluster/slots.py t/cluster/slots_restart.py t/resp/receipts.py t/resp/freed_receipts.py t/resp/sharded_receipts.py t/resp/redirects.py t/ringctl/promote.py \
+	t/resp/failback_delay.py \
 	t/resp/own_writes.py t/ringctl/verify.py t/ringctl/backup_moment.py t/ringctl/consistent.py t/ringctl/test_export.py \
 	t/ringctl/test_follow.py t/cli/test_redis_data.py t/cli/test_replaced_dump.py t/cli/test_full_first_load.py t/ringctl/init_redis.py
 # These scripts start servers or ringctl many times, which doubles their CPU time under a sanitizer:

@@ -177,7 +177,9 @@ causes_of_member(const struct facts *f, unsigned node)
 	set |= cause_if(PROBLEM_NO_COORDINATOR, n->authority && n->voters_heard == 0);
 	set |= cause_if(PROBLEM_REPLICA_INCOMPLETE, n->lacks_writes || n->cannot_store.len > 0);
 	set |= cause_if(PROBLEM_CATCHING_UP, entry->awaited || is_catching_up(f, n));
-	set |= cause_if(PROBLEM_DRAINED, !entry->eligible && !entry->witness);
+	if (!entry->eligible && !entry->witness)
+		set |= cause_bit(
+		    n->failback_wait_seconds > 0 ? PROBLEM_FAILBACK_DELAYED : PROBLEM_DRAINED);
 	set |= cause_if(PROBLEM_RELAYED, n->relayed_peers > 0);
 	/* A new cluster becomes durable with its first vote. */
 	if (!slice_is(n->health, "starting"))

@@ -90,7 +90,7 @@ write_remedy(struct problem *p, const struct facts *f)
 		return;
 	if (facts_is_down(f, node))
 		remedy_for_down(f, node, &p->advice);
-	else if (p->cause == PROBLEM_DRAINED)
+	else if (p->cause == PROBLEM_DRAINED || p->cause == PROBLEM_FAILBACK_DELAYED)
 		remedy_for_drained(f, node, !(facts_causes_at(f, node) & behind), &p->advice);
 	else
 		buffer_printf(&p->advice, "Start all nodes with their data directories");

@@ -217,7 +217,10 @@ remedy_for_drained(const struct facts *f, unsigned node, bool has_caught_up, str
 	const struct slice name = topology_node_name(f->topology, node);
 
 	buffer_append(text, name);
-	if (has_caught_up)
+	if (f->nodes[node].failback_wait_seconds > 0)
+		buffer_printf(text, " has caught up, and fails back in %llu s. To fail back now",
+		    (unsigned long long)f->nodes[node].failback_wait_seconds);
+	else if (has_caught_up)
 		buffer_printf(text, " has caught up but is still drained. To fail back");
 	else
 		buffer_printf(text, " has failed over. If it does not fail back after catching up");

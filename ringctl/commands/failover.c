@@ -43,6 +43,7 @@ struct table {
 	bool was_held_up;   /* by a transaction */
 	struct topology *t; /* the latest list */
 	unsigned node;      /* that is to be marked, or is */
+	uint64_t returning; /* the ID of a node whose failback is awaited */
 	struct seat seats[TOPOLOGY_NODES_MAX];
 	const struct topology *next;
 	bool gives[TOPOLOGY_NODES_MAX];  /* in this round the node gets NEXT */
@@ -382,6 +383,35 @@ await_items(
 	}
 }
 
+/* Whether the node that await_failback has found is back, or is gone again. Sets TEXT like is_back. */
+static bool
+has_failed_back(const struct table *table, char text[TEXT_MAX])
+{
+	struct slice name;
+	unsigned i;
+
+	if (!topology_find_id(table->t, table->returning, &i))
+		return true;
+	name = topology_node_name(table->t, i);
+	(void)snprintf(text, TEXT_MAX,
+	    "the delayed failback of %.*s; to end the delay, run: ringctl failover --back %.*s",
+	    (int)name.len, name.ptr, (int)name.len, name.ptr);
+	return topology_node(table->t, i)->eligible || !responds(table, i);
+}
+
+/* A node that waits for --failback-delay can take over no keys, and confirms no durable write. */
+static void
+await_failback(struct table *table, const char *name)
+{
+	for (unsigned i = 0; i < topology_count(table->t); i++) {
+		if (i == table->node || figure(&table->seats[i], "failback_wait_seconds") == 0)
+			continue;
+		table->returning = topology_node(table->t, i)->id;
+		if (topology_is_durable(table->t) || irreplaceable(table, responds) > 0)
+			await_items(table, name, has_failed_back);
+	}
+}
+
 /* Refuses to mark the last node that can own some keys. */
 static void
 check_heirs(struct table *table, const char *name)
@@ -694,10 +724,12 @@ run_failover(const struct options *o, const struct arguments *a, enum status *st
 	table->o.timeout = o->timeout < GLANCE_MS ? o->timeout : GLANCE_MS;
 	table->t = first_list(o, &table->o);
 	gather(table, a->words[0], o->back);
+	table->time_limit = time_limit_begin(o, o->wait);
+	if (!o->back)
+		await_failback(table, a->words[0]);
 	next = marked_list(table->t, table->node, !o->back, topology_epoch(table->t));
 	durability_check_change(o, table->t, next);
 	topology_free(&next);
-	table->time_limit = time_limit_begin(o, o->wait);
 	next = (o->back ? return_keys : take_keys)(table, a->words[0], &others);
 	result =
 	    json_pack("{s:I, s:o, s:b, s:b, s:o, s:o*}", "epoch", (json_int_t)topology_epoch(next),

@@ -479,6 +479,7 @@ struct outlook {
 	const struct time_limit *time_limit;
 	uint64_t epoch; /* the last one in which all was well, and since when */
 	uint64_t since;
+	uint64_t failback_seconds; /* until the last delayed failback */
 };
 
 /* A node that has joined or returned loses its mark "+" in a last step, which starts another resync.
@@ -491,8 +492,8 @@ awaits_step(const struct topology *t, struct outlook *outlook)
 	if (outlook->epoch != topology_epoch(t))
 		outlook->since = now;
 	outlook->epoch = topology_epoch(t);
-	return topology_replaced(t) > 0 && now < outlook->since + STEP_MS &&
-	    now + STEP_MS < outlook->time_limit->end;
+	return topology_replaced(t) > 0 && outlook->failback_seconds == 0 &&
+	    now < outlook->since + STEP_MS && now + STEP_MS < outlook->time_limit->end;
 }
 
 /* Nodes of release 0.1.0 report no voters, and never vote. */
@@ -521,6 +522,7 @@ look(const struct options *o, char *text, size_t size, struct outlook *outlook)
 		return STATUS_NO_SERVER;
 	}
 	outlook->nodes = (unsigned)topology_count(t);
+	outlook->failback_seconds = (uint64_t)highest_figure(t, seen, "failback_wait_seconds");
 	troubles = health_troubles(o, t, seen, true);
 	status = health_status(troubles);
 	for (size_t i = 0; i < json_array_size(troubles); i++)
@@ -572,14 +574,19 @@ run_wait(const struct options *o, const struct arguments *a, enum status *status
 		told = found;
 		rest(POLL_MS);
 	}
-	return json_pack("{s:i, s:f}", "nodes", (int)outlook.nodes, "seconds",
-	    (double)(monotonic_ms() - begun) / 1000);
+	return json_pack("{s:i, s:f, s:o*}", "nodes", (int)outlook.nodes, "seconds",
+	    (double)(monotonic_ms() - begun) / 1000, "failback_wait_seconds",
+	    outlook.failback_seconds > 0 ? json_integer((json_int_t)outlook.failback_seconds)
+					 : NULL);
 }
 
 void
 print_wait(json_t *result)
 {
 	(void)printf("all %lld nodes are up and have caught up\n", number_in(result, "nodes"));
+	if (json_object_get(result, "failback_wait_seconds") != NULL)
+		(void)printf("a node fails back in %lld s, or as soon as another node stops\n",
+		    number_in(result, "failback_wait_seconds"));
 }
 
 /* ---------------------------------------------------------------- ready */

@@ -52,10 +52,13 @@ struct link {
 	uint64_t epoch_heard; /* of the last frame that has arrived */
 
 	/* Upkeep; links.c. Times are those of link_now. */
-	LIST_ENTRY(link) entry; /* in the set's list of its direction */
-	uint64_t address;       /* outgoing: a hash of the node's host and peer port */
-	bool leaving;           /* outgoing: its node has left; the last calls are waited for */
-	uint64_t lost;          /* when its last connection ended; 0 = it had none */
+	LIST_ENTRY(link) entry;     /* in the set's list of its direction */
+	uint64_t address;           /* outgoing: a hash of the node's host and peer port */
+	bool leaving;               /* outgoing: its node has left; the last calls are waited for */
+	uint64_t lost;              /* when its last connection ended; 0 = it had none */
+	uint64_t absence, returned; /* see link_absence */
+	uint64_t promoted;          /* outgoing: see link_promoted */
+	bool is_primary;            /* outgoing: its node is the primary of some keys */
 	uint64_t failed; /* outgoing: when its node failed over; 0 = it has not, 1 = while down */
 	uint64_t drains; /* the epoch in which the drain was announced (announce_drain); 0 = none */
 	uint64_t dialed; /* when the cluster's thread was last asked again for a connection */

@@ -21,6 +21,8 @@
 #include "server/core/tls_conn.h"
 #include "server/link/impl.h"
 
+#define ABSENCE_MIN 1000u /* see link_absence */
+
 /* ---------------------------------------------------------------- what a link is */
 
 bool
@@ -105,6 +107,25 @@ uint64_t
 link_lost(const struct link *l)
 {
 	return l->lost;
+}
+
+uint64_t
+link_absence(const struct link *l, uint64_t *returned)
+{
+	const uint64_t now = link_now(l->worker);
+
+	if (l->conn == NULL && l->lost != 0 && now - l->lost >= ABSENCE_MIN) {
+		*returned = now;
+		return now - l->lost;
+	}
+	*returned = l->returned;
+	return l->absence;
+}
+
+uint64_t
+link_promoted(const struct link *l)
+{
+	return l->promoted;
 }
 
 uint64_t
@@ -264,6 +285,7 @@ link_begin(struct link *l, struct link_start *start)
 	c->linked = true;
 	c->unthrottled = l->outgoing;
 	c->authenticated = true;
+	l->absence = link_absence(l, &l->returned);
 	l->conn = c;
 	l->in = (struct frame_lane){start->key_in, 0};
 	l->out = (struct frame_lane){start->key_out, 0};

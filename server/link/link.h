@@ -135,6 +135,14 @@ uint32_t link_generation(const struct link *l);
 /* When the last connection of the link ended, as link_now; 0 where it had none so far. */
 uint64_t link_lost(const struct link *l);
 
+/* For how long L was down before *RETURNED, which is now if it still is. Both are in link_now's
+ * milliseconds. A short break does not replace the last absence. 0 = there was none. */
+uint64_t link_absence(const struct link *l, uint64_t *returned);
+
+/* When the node of the outgoing link L last became a primary, after a time in which it was none, as
+ * link_now. 0 = it has not since this worker started. */
+uint64_t link_promoted(const struct link *l);
+
 /* When the other node last sent something on this link, as link_now; 0 if it never has. */
 uint64_t link_heard(const struct link *l);
 

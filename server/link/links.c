@@ -175,11 +175,24 @@ set_new(void)
 	return set;
 }
 
+/* With a single primary, the other eligible nodes are only its replicas. */
+static void
+note_role(struct link *l, const struct topology *t, unsigned node, bool is_first_topology)
+{
+	const bool is_primary = topology_is_single(t) ? topology_slot_primary(t, 0) == node
+						      : topology_node(t, node)->eligible;
+
+	if (is_primary && !l->is_primary && !is_first_topology)
+		l->promoted = link_now(l->worker);
+	l->is_primary = is_primary;
+}
+
 bool
 links_update(struct worker *w)
 {
 	struct cluster_worker *cw = w->cluster;
 	unsigned nodes = (unsigned)topology_count(cw->topology);
+	const bool is_first_topology = cw->links == NULL;
 
 	ASSERT(worker_is_own(w) && (cw->self < nodes || cw->self == CLUSTER_NOT_LISTED));
 	if (cw->links == NULL && (cw->links = set_new()) == NULL)
@@ -192,6 +205,8 @@ links_update(struct worker *w)
 			continue;
 		cw->links->nodes[i] = update_link(w, topology_node(cw->topology, i));
 		cw->links->incomplete |= cw->links->nodes[i] == NULL;
+		if (cw->links->nodes[i] != NULL)
+			note_role(cw->links->nodes[i], cw->topology, i, is_first_topology);
 	}
 	return !cw->links->incomplete;
 }

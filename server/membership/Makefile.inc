@@ -43,6 +43,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/repair/learner.c server/membership/repair/learner.h \
 	server/membership/repair/own_mark.c server/membership/repair/own_mark.h \
 	server/membership/repair/replace.c server/membership/repair/replace.h \
+	server/membership/repair/failback.c server/membership/repair/failback.h \
 	server/membership/repair/room.c server/membership/repair/room.h \
 	server/membership/repair/settle.c server/membership/repair/settle.h \
 	server/membership/repair/unfit.c server/membership/repair/unfit.h \

@@ -116,7 +116,8 @@ struct membership_thread {
 	struct addresses addresses;
 	struct locator locator;
 	struct diagnosis diagnosis;
-	struct strict *strict; /* constant; NULL without strict readiness */
+	struct strict *strict;     /* constant; NULL without strict readiness */
+	struct failback *failback; /* constant */
 	struct events events;
 	struct follow follow;
 	struct join join;
@@ -220,6 +221,9 @@ void dial_all_at_once(struct membership_thread *t);
 
 /* Whether D's worker or keeper has no connection, and D is making one. */
 bool dial_is_trying(const struct dial *d);
+
+/* Whether a worker has yet to connect to a peer that is up. */
+bool dial_lacks_link(const struct membership_thread *t);
 
 /* Tries one handshake with the node, through VIA unless that is 0, and calls detour_probed. Does
  * nothing while an earlier probe of the node is under way. */

@@ -22,6 +22,7 @@
 #include "server/membership/epochs/votes.h"
 #include "server/membership/idle.h"
 #include "server/membership/impl.h"
+#include "server/membership/repair/failback.h"
 #include "server/membership/restart/recovery.h"
 #include "server/membership/restart/vet.h"
 #include "server/membership/status/advance.h"
@@ -361,7 +362,7 @@ membership_thread_new(struct cluster *cl, char *error)
 		return NULL;
 	}
 	(void)snprintf(error, SETTINGS_ERROR_MAX, "cannot start the cluster thread: out of memory");
-	if (!make_events(t) || !strict_init(t))
+	if (!make_events(t) || !strict_init(t) || !failback_init(t))
 		membership_thread_free(&t);
 	else
 		thread_note_met(t);
@@ -436,6 +437,7 @@ membership_thread_free(struct membership_thread **thread)
 	dial_fini(t);
 	addresses_fini(t);
 	locator_fini(&t->locator);
+	failback_fini(t);
 	strict_fini(t);
 	tunnels_fini(t);
 	events_fini(&t->events);

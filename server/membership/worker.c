@@ -21,6 +21,7 @@
 #include "server/membership/epochs/votes.h"
 #include "server/membership/idle.h"
 #include "server/membership/membership.h"
+#include "server/membership/repair/failback.h"
 #include "server/membership/repair/own_mark.h"
 #include "server/membership/sidecar/attached.h"
 #include "server/membership/sidecar/follow.h"
@@ -69,6 +70,7 @@ membership_worker_fini(struct worker *w)
 	ASSERT(worker_is_own(w) && TAILQ_EMPTY(&w->conns));
 	stop_intent_worker_fini(w);
 	strict_worker_fini(w);
+	failback_worker_fini(w);
 	fanout_fini(w);
 	txn_worker_fini(w);
 	forward_fini(w);
@@ -172,6 +174,7 @@ membership_turn_begin(struct worker *w)
 		own_facts_tick(w);
 		advance_worker_tick(w);
 		strict_worker_tick(w);
+		failback_worker_tick(w);
 		replicate_on_tick(w);
 		near_tick(w);
 		forward_tick(w);

@@ -122,6 +122,7 @@ struct resp_session {
 
 	/* See slots/redirect.c. */
 	struct moved_slots *moved; /* from malloc; NULL: none */
+	bool has_pinged;           /* see may_not_know there */
 	bool should_move;          /* see sentinel/minority.c */
 	bool follows_roles;        /* see sentinel/role.c */
 	bool was_told_master;      /* likewise */

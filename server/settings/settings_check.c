@@ -178,7 +178,8 @@ check_cluster(const struct settings *s, char *error)
 	    SETTING_refill_rate, SETTING_peer_timeout, SETTING_failover_wait,
 	    SETTING_failover_grace, SETTING_replace_after, SETTING_failover, SETTING_witness,
 	    SETTING_minority, SETTING_authority, SETTING_authority_ca, SETTING_authority_cert,
-	    SETTING_authority_key, SETTING_authority_login, SETTING_zone, SETTING_watch_secret};
+	    SETTING_authority_key, SETTING_authority_login, SETTING_zone, SETTING_watch_secret,
+	    SETTING_failback_delay};
 
 	const char *option = s->join != NULL ? "join" : "peers";
 
@@ -221,7 +222,7 @@ check_sidecar(struct settings *s, char *error)
 	    SETTING_notify_keyspace_events, SETTING_large_pages, SETTING_hot_keys,
 	    SETTING_hot_keys_rate, SETTING_hot_keys_memory, SETTING_held_keys_max, SETTING_pool,
 	    SETTING_compress, SETTING_region, SETTING_remote, SETTING_region_backlog,
-	    SETTING_sidecar_users};
+	    SETTING_sidecar_users, SETTING_failback_delay};
 
 	if (!s->sidecar)
 		return true;

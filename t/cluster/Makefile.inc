@@ -28,7 +28,7 @@ CRITERION_UNIT += t/cluster/test_checksum t/cluster/test_pins t/cluster/test_pro
 t_cluster_test_usage_LDADD = $(LIBS_CLUSTER) $(LIBS_PROTO) $(JANSSON_LIBS) $(CRITERION_LIBS) -lm
 SCRIPT_TESTS += t/cluster/nutcracker.py t/cluster/slots.py t/cluster/slots_restart.py
 
-CRITERION_UNIT += t/cluster/test_stop_check
+CRITERION_UNIT += t/cluster/test_stop_check t/cluster/test_failback_need
 
 EXTRA_DIST += t/cluster/nodes.h
 

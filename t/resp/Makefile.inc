@@ -43,7 +43,7 @@ SCRIPT_TESTS += t/resp/functions.py
 EXTRA_DIST += t/resp/diff_functions.py
 
 CRITERION_UNIT += t/resp/test_redirect
-SCRIPT_TESTS += t/resp/redirects.py t/resp/abandoned.py
+SCRIPT_TESTS += t/resp/redirects.py t/resp/abandoned.py t/resp/failback_delay.py
 SCRIPT_TESTS += t/resp/slot_setups.py
 CRITERION_UNIT += t/resp/test_local
 SCRIPT_TESTS += t/resp/fan_out.py

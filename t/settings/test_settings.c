@@ -458,7 +458,7 @@ test_stats(void **state)
 	    "cluster_id NULL\nring native\nring_points 0\nplacement sharded\nhash_tags no\nreplicas 1\nread_replicas no\n"
 	    "hot_keys no\nhot_keys_rate 1000\nhot_keys_memory 16777216\n"
 	    "share_reads yes\n"
-	    "min_replicas 0\nsync_replicas 0\nreplication_backlog 67108864\nrefill_rate 0\npeer_timeout 1000\nfailover_wait 2000\nfailover_grace 3000\nfailover auto\n"
+	    "min_replicas 0\nsync_replicas 0\nreplication_backlog 67108864\nrefill_rate 0\npeer_timeout 1000\nfailover_wait 2000\nfailover_grace 3000\nfailback_delay -1\nfailover auto\n"
 	    "witness no\nminority readonly\nstate_dir NULL\nauthority NULL\nauthority_ca NULL\nauthority_cert NULL\nauthority_key NULL\n"
 	    "authority_login NULL\nreplace_after 60\nresync_interval 3600\nrecover_wait 10\n"
 	    "slow_threshold 10000\nslow_length 256\ndatabases 16\nsubscriber_buffer 33554432\nbcast yes\n"

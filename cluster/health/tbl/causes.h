@@ -105,6 +105,8 @@ CAUSE(CATCHING_UP, "catching_up", WARNING, INFO, "is catching up",
     "Some replicas are not up to date", "To wait for them, run: ringctl wait")
 CAUSE(DRAINED, "drained", WARNING, INFO, "is drained",
     "A drained node is the primary of no key", NULL)
+CAUSE(FAILBACK_DELAYED, "failback_delayed", WARNING, INFO, "is waiting to fail back",
+    "Other nodes serve the keys while clients reconnect", NULL)
 CAUSE(RELAYED, "link_relayed", WARNING, INFO, "cannot reach a peer directly",
     "Requests take a detour through a third node", "Check the network between the nodes")
 CAUSE(DURABILITY_OFF, "durability_not_in_effect", WARNING, NOTICE, "has --durable, but durability is not in effect",

@@ -39,6 +39,8 @@ NUMBER(lacks_writes)
 NUMBER(lag_us)
 NUMBER(due_us)
 NUMBER(relayed_peers)
+NUMBER(failback_wait_seconds)
+NUMBER(reconnect_wait_ms)
 NUMBER(load_total_bytes)
 #undef TEXT
 #undef NUMBER

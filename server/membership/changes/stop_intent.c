@@ -215,9 +215,9 @@ has_resynced(const struct cluster_worker *cw, uint64_t id)
 	return stats.compared >= topology_epoch(cw->topology) && stats.copies_pending == 0;
 }
 
-/* Fills in F and K from the answers. The topology may have changed since the questions. */
+/* Fills in K from the answers. */
 static void
-read_answers(struct look *k, struct facts *f, const struct call_round *calls)
+read_answers(struct look *k, const struct facts *f)
 {
 	const struct cluster_worker *cw = k->worker->cluster;
 	const struct map_set voters = votes_voters(cw->cluster, cw->topology);
@@ -227,17 +227,12 @@ read_answers(struct look *k, struct facts *f, const struct call_round *calls)
 	k->view.saves_items = halt_can_save(k->worker->server);
 	for (unsigned i = 0; i < f->count; i++) {
 		const uint64_t id = topology_node(cw->topology, i)->id;
-		const struct node_answer *a = call_round_find(calls, id);
-		struct slice text, name, value;
 
 		k->view.is_voter[i] = map_set_has(&voters, i);
-		if (a == NULL || a->error != OUTCOME_OK) {
-			facts_set_down(f, i);
+		if (facts_is_down(f, i)) {
 			k->down++;
 			continue;
 		}
-		for (text = buffer_bytes(&a->body); membership_next_stat(&text, &name, &value);)
-			facts_take_at(f, i, name, value);
 		if (i == cw->self)
 			continue;
 		k->view.has_resynced[i] = has_resynced(cw, id);
@@ -499,11 +494,11 @@ static void
 end_round(struct call_round *calls)
 {
 	struct look k = {.worker = calls->worker, .now = monotonic_ms()};
-	struct facts *f = facts_new(k.worker->cluster->topology, 0);
+	struct facts *f = membership_facts(calls, k.worker);
 
 	ASSERT(worker_is_own(k.worker) && k.worker->id == 0);
 	if (f != NULL) {
-		read_answers(&k, f, calls);
+		read_answers(&k, f);
 		if (!facts_is_down(f, k.view.self))
 			conclude((struct stop_intent *)calls, &k);
 	}

@@ -474,6 +474,18 @@ is_unanswered(const struct dial *d, uint64_t since)
 }
 
 bool
+dial_lacks_link(const struct membership_thread *t)
+{
+	const struct dial *d;
+
+	TAILQ_FOREACH(d, &t->dials, entry)
+		if (d->worker < t->cluster->server->worker_count && dial_is_trying(d) &&
+		    known_is_there(&t->known, d->node_id))
+			return true;
+	return false;
+}
+
+bool
 dial_is_stuck(const struct membership_thread *t, uint64_t node_id, uint64_t since)
 {
 	const struct dial *d;

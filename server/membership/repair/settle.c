@@ -11,6 +11,7 @@
 #include "server/membership/changes/joining.h"
 #include "server/membership/epochs/publish.h"
 #include "server/membership/impl.h"
+#include "server/membership/repair/failback.h"
 #include "server/membership/restart/recovery.h"
 #include "server/region/region.h"
 #include "server/replicate/refill.h"
@@ -393,22 +394,29 @@ has_all_items(const struct membership_thread *t)
 	    lacks(t, epoch, true, is_ineligible) == REPLICATE_LACKS_NONE;
 }
 
+bool
+settle_is_behind(const struct membership_thread *t)
+{
+	return t->settle.lost && failback_wait_seconds(t->cluster) == 0;
+}
+
 /* The same as settle_tick where keepers vote: who has lost its keys asks for them, and takes clients at once, since others answer for
  * it. */
 static void
 settle_by_vote(struct membership_thread *t)
 {
 	struct settle *s = &t->settle;
-	bool has_all;
+	const bool is_done = s->state == SETTLE_DONE && !s->lost;
+	const bool has_all = is_done || has_all_items(t);
+	const bool is_ready = s->lost && !region_awaits_failover(t->cluster->server->region) &&
+	    has_all && !room_refuses_keys(t->cluster) && !unfit_refuses_keys(t) &&
+	    recovery_may_ask_for_keys(t->cluster);
+	const bool is_due = failback_is_due(t, is_ready);
 
-	store_relaxed(&t->cluster->returning, s->lost || !votes_rule(t->cluster));
-	if (s->state == SETTLE_DONE && !s->lost)
+	store_relaxed(&t->cluster->returning, settle_is_behind(t) || !votes_rule(t->cluster));
+	if (is_done)
 		return;
-	has_all = has_all_items(t);
-	if (s->lost && !region_awaits_failover(t->cluster->server->region) && has_all &&
-	    !room_refuses_keys(t->cluster) && !unfit_refuses_keys(t) &&
-	    recovery_may_ask_for_keys(t->cluster) &&
-	    !region_delays_request(t->cluster->server->region, true))
+	if (is_due && !region_delays_request(t->cluster->server->region, true))
 		votes_ready(t);
 	/* If it turns out that there are no voters, this node must drain itself. */
 	if (!votes_rule(t->cluster) && room_is_short(t->cluster))
@@ -476,7 +484,7 @@ is_whole(const struct membership_thread *t)
 	if (is_to_hear(t) || load_relaxed(&cl->withheld))
 		return false;
 	/* One that owns nothing by an operator's word gets no keys, and waits for nothing. */
-	if (t->settle.state != SETTLE_DONE || t->settle.lost || joining_goes_on(t) ||
+	if (t->settle.state != SETTLE_DONE || settle_is_behind(t) || joining_goes_on(t) ||
 	    replicate_marked_epoch(cl->replicate) != topology_epoch(top))
 		return false;
 	return lacks(t, 1, false, is_down) == REPLICATE_LACKS_NONE;

@@ -61,6 +61,9 @@ void settle_tell(struct membership_thread *t);
  * their items. */
 void settle_on_vote(struct membership_thread *t, bool lost);
 
+/* Whether this node has lost its keys, and waits for more than the end of --failback-delay. */
+bool settle_is_behind(const struct membership_thread *t);
+
 /* This node has added itself, ineligible, to a cluster without voters. It takes the mark away when
  * it has all items of its ranges. */
 void settle_join(struct membership_thread *t);

@@ -11,6 +11,7 @@
 #include "server/link/link.h"
 #include "server/membership/changes/stop_intent.h"
 #include "server/membership/epochs/votes.h"
+#include "server/membership/repair/failback.h"
 #include "server/membership/repair/room.h"
 #include "server/membership/status/coverage.h"
 #include "server/membership/upgrade/compat.h"
@@ -112,6 +113,7 @@ describe_member(const struct worker *w, struct facts *f)
 	    .lacks_writes = coverage_lacks_writes(cw),
 	    .lag_us = lag.lag_us,
 	    .due_us = lag.due_us,
+	    .failback_wait_seconds = failback_wait_seconds(cl),
 	    .relayed_peers = cluster_relayed_peers(cl),
 	};
 	own->observed |=

@@ -12,6 +12,7 @@
 
 #include "base/losses.h"
 #include "cluster/compat_state.h"
+#include "cluster/health/facts.h"
 #include "cluster/health/stop_request.h"
 #include "cluster/topology.h"
 #include "server/core/actions.h"
@@ -35,6 +36,7 @@
 #include "server/membership/epochs/votes.h"
 #include "server/membership/membership.h"
 #include "server/membership/peers/locator.h"
+#include "server/membership/repair/failback.h"
 #include "server/membership/repair/room.h"
 #include "server/membership/status/actions.h"
 #include "server/membership/status/advance.h"
@@ -204,6 +206,7 @@ write_figures(struct worker *w, char text[FIGURES_MAX])
 	ASSERT(len < FIGURES_MAX);
 	lines.len = len;
 	stop_intent_tell(server->cluster, &lines.sink);
+	failback_tell(server->cluster, &lines.sink);
 	checkup_tell(w, &lines.sink);
 	tell_flash(server->flash, &lines.sink);
 	advance_tell(server->cluster, &lines.sink);
@@ -315,6 +318,7 @@ membership_on_stats(struct link *l, const struct frame *frame)
 		    link_worker(l), stats_group_find(link_worker(l), frame->body), &r.sink);
 	} else {
 		r.len = write_figures(link_worker(l), r.text);
+		r.len += failback_write_advice(l, r.text + r.len, FIGURES_MAX - r.len);
 	}
 	send_lines(&r, FRAME_LAST);
 	return true;
@@ -359,6 +363,10 @@ static const struct stats_figure node_figures[] = {
 	"1 if a join, failback or job waits for that room, otherwise 0", false},
     {"change_blocked", STATS_TEXT, "",
 	"the transaction for which a topology change waits, or was just given up", false},
+    {"failback_wait_seconds", STATS_GAUGE, "seconds",
+	"time until the node fails back, while --failback-delay makes it wait", false},
+    {"reconnect_wait_ms", STATS_GAUGE, "milliseconds",
+	"time that clients may still need to reconnect to the node that was asked", false},
     {"stop_state", STATS_TEXT, "", "progress of ringctl prepare-stop", false},
     {"stop_in_turn", STATS_GAUGE, "number", "1 if the other nodes are to go on", false},
     {"stop_blocked", STATS_TEXT, "", "why the node cannot stop yet", false},
@@ -633,6 +641,26 @@ membership_ask_nodes(struct call_round *calls, struct worker *w)
 		}
 	}
 	return true;
+}
+
+struct facts *
+membership_facts(const struct call_round *calls, const struct worker *w)
+{
+	const struct topology *t = w->cluster->topology;
+	struct facts *f = facts_new(t, 0);
+
+	for (unsigned i = 0; f != NULL && i < f->count; i++) {
+		const struct node_answer *a = call_round_find(calls, topology_node(t, i)->id);
+		struct slice text, name, value;
+
+		if (a == NULL || a->error != OUTCOME_OK) {
+			facts_set_down(f, i);
+			continue;
+		}
+		for (text = buffer_bytes(&a->body); membership_next_stat(&text, &name, &value);)
+			facts_take_at(f, i, name, value);
+	}
+	return f;
 }
 
 struct stats_cursor *

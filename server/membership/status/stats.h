@@ -9,6 +9,7 @@
 
 struct call_round;
 struct conn;
+struct facts;
 struct frame;
 struct link;
 struct stats_cursor;
@@ -21,6 +22,10 @@ struct stats_cursor *membership_stats(struct conn *c);
 
 /* Begins CALLS, in which every node answers with those statistics. False if memory is out. */
 bool membership_ask_nodes(struct call_round *calls, struct worker *w);
+
+/* Returns the answers of CALLS by W's present topology; a node without one is down. The facts point
+ * into the answers, and the caller frees them. NULL if memory is out. */
+struct facts *membership_facts(const struct call_round *calls, const struct worker *w);
 
 /* Tells `stats node`: what `stats cluster` has of the list and of this node. It asks no other node. C's worker has a cluster. */
 void membership_tell_node(struct conn *c, struct stats_sink *sink);

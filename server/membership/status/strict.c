@@ -88,19 +88,6 @@ is_in_majority(const struct membership_thread *t, const struct peer_view *peers)
 	    !cluster_lacks_quorum(cl) && !may_be_second_cluster(t, peers);
 }
 
-/* Whether a worker has yet to connect to a peer that is up. */
-static bool
-lacks_link(const struct membership_thread *t)
-{
-	const struct dial *d;
-
-	TAILQ_FOREACH(d, &t->dials, entry)
-		if (d->worker < t->cluster->server->worker_count && dial_is_trying(d) &&
-		    known_is_there(&t->known, d->node_id))
-			return true;
-	return false;
-}
-
 static bool
 lacks_peers(
     const struct membership_thread *t, const struct peer_view *peers, struct health_report *r)
@@ -111,7 +98,7 @@ lacks_peers(
 
 	if (!topology_find_id(cl->topology, cl->node_id, &self))
 		return health_found(r, HEALTH_STARTING, "it has yet to join the cluster");
-	if (peers->epoch != topology_epoch(cl->topology) || lacks_link(t))
+	if (peers->epoch != topology_epoch(cl->topology) || dial_lacks_link(t))
 		return health_found(r, HEALTH_STARTING, "the node is connecting to its peers");
 	if (!waits_for_all)
 		return false;
@@ -149,7 +136,7 @@ has_items(const struct membership_thread *t, const struct peer_view *peers)
 {
 	const struct settle *s = &t->settle;
 
-	if (!s->was_whole || s->state != SETTLE_DONE || s->lost ||
+	if (!s->was_whole || s->state != SETTLE_DONE || settle_is_behind(t) ||
 	    load_relaxed(&t->cluster->withheld))
 		return false;
 	return !peers->has_all_primaries || settle_has_caught_up(t);
@@ -191,7 +178,11 @@ find_obstacle(
 	if (!has_items(t, peers))
 		return health_found(r, HEALTH_STARTING,
 		    "it does not have its items yet; ringctl status shows the progress");
-	return is_drained_without_voters(cl, r) || unsafe_find(cl->server, cl->topology, peers, r);
+	if (is_drained_without_voters(cl, r))
+		return true;
+	if (!unsafe_find(cl->server, cl->topology, peers, r))
+		return false;
+	return !t->settle.lost || health_found(r, HEALTH_STARTING, "it is waiting to fail back");
 }
 
 /* health.c logs the other states. */

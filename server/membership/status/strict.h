@@ -4,7 +4,7 @@
  * A new process is *held back*: it is not ready until all of this is true at one time.
  *
  *	it is a member, and reaches all primaries; after a while, a majority of the nodes is enough
- *	it has all of its items, and has its keys back
+ *	it has all of its items, and has its keys back, or only waits for --failback-delay
  *	it has no unsafe setting (unsafe.h)
  *
  * From then on only diagnosis.h decides, so a peer that fails later makes no node unready.

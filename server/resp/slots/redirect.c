@@ -21,6 +21,9 @@ struct moved_slots {
 	bool has_watch;   /* and the MULTI that it guards has not come yet */
 };
 
+/* Two of Redisson's polls for the slot map. */
+#define UNKNOWN_PRIMARY_MS 10000u
+
 enum verdict { STAYS, MOVES, MUST_FOLLOW };
 
 /* Unless the verdict is STAYS. PRIMARY is set only with MOVES. */
@@ -39,6 +42,18 @@ trusts_own_map(const struct cluster_worker *cw)
 	    !cluster_lacks_quorum(cw->cluster);
 }
 
+/* Whether C's client may be unable to follow a redirect to the node of L. Redisson forgets a node
+ * without slots, and a MOVED to it stalls until the next poll. Redisson does not give its name, but
+ * begins each connection with PING. A node without keys may be about to exit, so it keeps no client. */
+static bool
+may_not_know(const struct conn *c, const struct link *l)
+{
+	if (!c->session->has_pinged || c->session->library != NULL || link_promoted(l) == 0)
+		return false;
+	return cluster_has_keys(c->worker->cluster) &&
+	    link_now(c->worker) - link_promoted(l) < UNKNOWN_PRIMARY_MS;
+}
+
 /* Whether a client may be sent to the primary of T's slot, which it then fills in. A node that had
  * this node's epoch serves the slot, or has a later epoch by now. So epochs rise along a chain of
  * redirects, and the chain has no cycle. */
@@ -49,7 +64,8 @@ find_primary(const struct conn *c, struct target *t)
 	const unsigned node = topology_slot_primary(w->cluster->topology, t->slot);
 	struct link *l = link_to(w, node);
 
-	if (l == NULL || !trusts_own_map(w->cluster) || !link_confirms_epoch(l))
+	if (l == NULL || !trusts_own_map(w->cluster) || !link_confirms_epoch(l) ||
+	    may_not_know(c, l))
 		return false;
 	announced_node(c, node, &t->primary);
 	return t->primary.ports[PORT_CLUSTER] != 0;
@@ -219,6 +235,7 @@ redirect_admit(const struct resp_call *call)
 	enum verdict verdict = judge(call, &t);
 
 	redirect_end_wait(call->conn);
+	s->has_pinged |= call->cmd->op == OP_RESP_PING;
 	if (call->key != NULL && call->conn->worker->cluster != NULL &&
 	    refuses_reads(call->conn->worker) && !(call->row->flags & CMD_WRITE))
 		return resp_refuse(call, "CLUSTERDOWN this node has no quorum");

@@ -471,6 +471,10 @@ SETTING(failover_wait, U32, OWN, ACTS, 0, "failover-wait", 2000, 0, 600000, "mil
 SETTING(failover_grace, U32, OWN, ACTS, 0, "failover-grace", 3000, 0, 600000, "milliseconds",
     "failover_grace", NULL,
     "how long to delay the failover of an unreachable or hung node if its replicas are too far behind to keep its items; requests for its keys wait or fail meanwhile")
+SETTING(failback_delay, I32, OWN, LIVE, 0, "failback-delay", -1, -1, 3600, "seconds",
+    "failback_delay", NULL,
+    "how long a node that has returned after an automatic failover waits before it takes its keys back, unless redundancy needs it. "
+    "-1 waits only on a node with a cluster port or sentinel port that was down for more than 5 s: about as long again, and at most 35 s")
 SETTING(failover, FAILOVER, OWN, ACTS, 0, "failover", FAILOVER_AUTO, 0, 0, "mode", "failover", NULL,
     "automatic failover, which requires at least three nodes or --authority")
 SETTING(witness, BOOL, OWN, ACTS, 0, "witness", false, 0, 0, "", "witness", NULL,
