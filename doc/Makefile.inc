@@ -34,6 +34,7 @@ nobase_dist_doc_DATA = \
 	doc/pools.md \
 	doc/production.md \
 	doc/protocol.md \
+	doc/proxies.md \
 	doc/queues.md \
 	doc/recipes.md \
 	doc/recovery.md \

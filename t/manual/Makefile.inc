@@ -19,6 +19,7 @@ SCRIPT_TESTS += \
 	t/manual/plain_cluster.py \
 	t/manual/pools.py \
 	t/manual/production.py \
+	t/manual/proxies.py \
 	t/manual/readme.py \
 	t/manual/redis_cluster.py \
 	t/manual/redis_page.py \

@@ -6,7 +6,7 @@ import re
 import runner
 
 WITHOUT_EXAMPLES = {"decisions"}
-LANGUAGES = {"sh", "console", "python", "memcache", "ini", "json", "text"}
+LANGUAGES = {"sh", "console", "python", "memcache", "ini", "json", "lua", "yaml", "text"}
 TASK_PAGE_MAX = 22 * 1024
 SECTION_MAX = 7 * 1024
 START_MAX = 6 * 1024
