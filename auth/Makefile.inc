@@ -12,6 +12,8 @@ auth_libauth_a_SOURCES = \
 	auth/login_file.c auth/login_file.h \
 	auth/password.c auth/password.h \
 	auth/password_file.c auth/password_file.h \
+	auth/sasl_config.c auth/sasl_config.h \
+	auth/sasl_database.c auth/sasl_database.h \
 	auth/selector.c auth/selector.h \
 	auth/setuser.c auth/setuser.h \
 	auth/user_rules.c auth/user_rules.h \

@@ -7,6 +7,8 @@
 #include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
+#include <unistd.h>
 
 #include "auth/users.h"
 #include "base/assert.h"
@@ -50,10 +52,22 @@ meant(struct slice s)
 	return trimmed.len > 0 ? trimmed : s;
 }
 
-/* Reads one line without its end into E. Returns what is wrong with it, or NULL. */
-static const char *
-parse_line(bool pwdb, struct slice line, struct password_entry *e)
+/* memcached adds the host's name to a user who has no realm, so its files have NAME@HOST. */
+static struct slice
+without_own_realm(const struct password_file *file, struct slice user)
 {
+	const size_t len = strlen(file->realm);
+
+	if (user.len > len && strncasecmp(user.ptr + user.len - len, file->realm, len) == 0)
+		user.len -= len;
+	return user;
+}
+
+/* Reads one line without its end into FILE's next entry. Returns what is wrong with it, or NULL. */
+static const char *
+parse_line(struct password_file *file, bool pwdb, struct slice line)
+{
+	struct password_entry *e = &file->list[file->count];
 	struct slice user = before(line, ':'), password;
 
 	if (user.len == line.len)
@@ -67,7 +81,7 @@ parse_line(bool pwdb, struct slice line, struct password_entry *e)
 	password = meant(password);
 	if (user.len > USER_TEXT_MAX || password.len > USER_TEXT_MAX)
 		return "the user name or password is longer than 255 bytes";
-	entry_set(e, user, password);
+	entry_set(e, without_own_realm(file, user), password);
 	(void)snprintf(e->name, sizeof(e->name), "%.*s", (int)user.len, user.ptr);
 	return NULL;
 }
@@ -115,7 +129,7 @@ parse(struct password_file *entries, struct text_file *f, const char *path, bool
 		if (line.ptr[0] == '#' && memchr(line.ptr, ':', line.len) == NULL)
 			continue;
 		if (entries->count < ENTRIES_MAX)
-			wrong = parse_line(pwdb, line, &entries->list[entries->count]);
+			wrong = parse_line(entries, pwdb, line);
 		if (wrong != NULL) {
 			log_error(
 			    "the password file %s has a malformed entry in line %u: %s; expected user:password",
@@ -141,6 +155,23 @@ accepts_count(const struct password_file *entries, const char *path, bool pwdb)
 	return pwdb;
 }
 
+/* Such a file was usually written on another host, or for a container with another name. */
+static void
+note_foreign_realms(const struct password_file *file, const char *path)
+{
+	for (unsigned i = 0; i < file->count; i++) {
+		const struct slice name =
+		    without_own_realm(file, slice_of_string(file->list[i].name));
+
+		if (memchr(name.ptr, '@', name.len) == NULL)
+			return;
+	}
+	if (file->count > 0)
+		log_notice("no user in the password file %s has this host's realm, %s, so clients "
+			   "must send the whole name, such as %s",
+		    path, file->realm, file->list[0].name);
+}
+
 bool
 password_file_init(struct password_file *file, const char *path, bool pwdb)
 {
@@ -150,6 +181,8 @@ password_file_init(struct password_file *file, const char *path, bool pwdb)
 
 	*file = (struct password_file){
 	    .owner = f.stat.st_uid, .list = calloc(ENTRIES_MAX, sizeof(file->list[0]))};
+	if (pwdb && gethostname(file->realm + 1, sizeof(file->realm) - 1) == 0)
+		file->realm[0] = '@';
 	if (file->list == NULL)
 		error = ENOMEM;
 	if (error != 0)
@@ -158,6 +191,8 @@ password_file_init(struct password_file *file, const char *path, bool pwdb)
 	text_file_fini(&f);
 	if (!good)
 		password_file_fini(file);
+	else if (pwdb)
+		note_foreign_realms(file, path);
 	return good;
 }
 
@@ -176,7 +211,7 @@ password_file_check(const struct password_file *file, struct slice user, struct 
 	struct password_entry asked;
 	bool exists = false, right = false;
 
-	entry_set(&asked, meant(user), meant(password));
+	entry_set(&asked, without_own_realm(file, meant(user)), meant(password));
 	for (unsigned i = 0; i < file->count; i++) {
 		exists |= CRYPTO_memcmp(file->list[i].user, asked.user, sizeof(asked.user)) == 0;
 		right |= CRYPTO_memcmp(

@@ -4,6 +4,7 @@
 #ifndef AUTH_PASSWORD_FILE_H
 #define AUTH_PASSWORD_FILE_H
 
+#include <limits.h>
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -14,11 +15,13 @@ struct password_file {
 	unsigned count;
 	uid_t owner;
 	struct password_entry *list;
+	char realm[HOST_NAME_MAX + 2]; /* for -S, "@" and the host's name; otherwise empty */
 };
 
 enum password_match { PASSWORD_NO_USER, PASSWORD_WRONG, PASSWORD_RIGHT };
 
-/* Reads the file of -Y, or with PWDB the file of -S, in which a second ':' ends the password. If
+/* Reads the file of -Y, or with PWDB the file of -S, in which a second ':' ends the password, and
+ * NAME@HOST is the same user as NAME if HOST is this host's name. If
  * the file is unreadable or malformed, logs why, leaves FILE empty and returns false. */
 bool password_file_init(struct password_file *file, const char *path, bool pwdb);
 void password_file_fini(struct password_file *file);

@@ -32,6 +32,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/logins_audit.c \
 	server/core/logins_conn.c server/core/logins_list.c \
 	server/core/logins_impl.h \
+	server/core/logins_sasl.c server/core/logins_sasl.h \
 	server/core/objects.h \
 	server/core/outq.c server/core/outq.h \
 	server/core/outq_edit.c server/core/outq_edit.h \

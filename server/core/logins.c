@@ -18,6 +18,7 @@
 #include "auth/auth_sasl.h"
 #include "auth/login_file.h"
 #include "auth/password.h"
+#include "auth/sasl_database.h"
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "base/log.h"
@@ -110,6 +111,20 @@ load_passwords(struct logins *l, bool starting)
 	return true;
 }
 
+/* Recipes for memcached also give the database of saslpasswd2 as the password file. */
+static bool
+start_sasl(struct logins *l)
+{
+	if (l->source == LOGINS_PWDB && sasl_database_is_at(l->path))
+		l->source = LOGINS_LIBSASL;
+	if (l->source == LOGINS_PWDB)
+		l->asks_sasl = auth_sasl_init_beside_file();
+	if (l->source != LOGINS_LIBSASL)
+		return true;
+	l->asks_sasl = auth_sasl_init(l->path);
+	return l->asks_sasl;
+}
+
 /* On failure, logs why and keeps the current users. */
 static bool
 load(struct logins *l, bool starting)
@@ -120,8 +135,10 @@ load(struct logins *l, bool starting)
 	file_watch_reset(&l->file, l->path);
 	if (l->is_given)
 		return true;
+	if (starting && !start_sasl(l))
+		return false;
 	if (l->source == LOGINS_LIBSASL)
-		return starting && auth_sasl_init();
+		return true;
 	if (l->source != LOGINS_USERS)
 		return load_passwords(l, starting);
 	if (!load_users(l, error)) {
@@ -260,6 +277,15 @@ tell(struct logins *l, struct login *login)
 	worker_wake(login->conn->worker);
 }
 
+static void
+wipe_and_free(struct login *login)
+{
+	if (login->discard != NULL)
+		login->discard(login->request);
+	explicit_bzero(login, sizeof(*login) + login->request_size);
+	free(login);
+}
+
 /* The password of LOGIN was checked. Its worker is to know, unless the connection has ended. */
 static void
 finish(struct logins *l, struct login *login, const struct login_digest *digest, bool right)
@@ -275,10 +301,8 @@ finish(struct logins *l, struct login *login, const struct login_digest *digest,
 		tell(l, login);
 	}
 	lock_release(&l->lock);
-	if (!abandoned)
-		return;
-	explicit_bzero(login, sizeof(*login) + login->request_size);
-	free(login);
+	if (abandoned)
+		wipe_and_free(login);
 }
 
 /* Many clients with one password come at once when a server starts: only the first of them takes a hash. */
@@ -488,8 +512,7 @@ login_end(struct login **out)
 		return answer;
 	if (login->state >= LOGIN_OVER)
 		answer = login->right ? LOGIN_RIGHT : LOGIN_WRONG;
-	explicit_bzero(login, sizeof(*login) + login->request_size);
-	free(login);
+	wipe_and_free(login);
 	return answer;
 }
 
@@ -540,6 +563,7 @@ make(struct logins **out, enum login_source source, const char *path, struct use
 	lock_init(&l->lock, LOCK_AUTH);
 	TAILQ_INIT(&l->queue);
 	TAILQ_INIT(&l->over);
+	TAILQ_INIT(&l->exchanges);
 	ASSERT(sem_init(&l->wanted, 0, 0) == 0);
 	ASSERT(sem_init(&l->followed, 0, 0) == 0);
 	*out = l;
@@ -581,11 +605,11 @@ logins_free(struct logins **logins)
 	*logins = NULL;
 	if (l == NULL)
 		return;
-	ASSERT(TAILQ_EMPTY(&l->queue) && TAILQ_EMPTY(&l->over));
+	ASSERT(TAILQ_EMPTY(&l->queue) && TAILQ_EMPTY(&l->over) && TAILQ_EMPTY(&l->exchanges));
 	logins_release(l, &l->list);
 	logins_release(l, &l->own);
 	password_file_fini(&l->passwords);
-	if (l->source == LOGINS_LIBSASL)
+	if (l->asks_sasl)
 		auth_sasl_fini();
 	(void)sem_destroy(&l->wanted);
 	(void)sem_destroy(&l->followed);
@@ -626,7 +650,7 @@ logins_start(struct logins *l, struct server *server)
 {
 	int error;
 
-	if (l->source != LOGINS_USERS)
+	if (l->source != LOGINS_USERS && !l->asks_sasl)
 		return 0;
 	store_relaxed(&l->stopping, false);
 	lock_take(&l->lock);
@@ -644,7 +668,7 @@ logins_stop(struct logins *l)
 {
 	bool had_thread;
 
-	if (l->source != LOGINS_USERS)
+	if (l->source != LOGINS_USERS && !l->asks_sasl)
 		return;
 	lock_take(&l->lock);
 	l->server = NULL;

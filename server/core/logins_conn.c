@@ -2,10 +2,10 @@
 #include <stdlib.h>
 
 #include "auth/audit.h"
-#include "auth/auth_sasl.h"
 #include "base/assert.h"
 #include "server/core/dismiss.h"
 #include "server/core/logins_impl.h"
+#include "server/core/logins_sasl.h"
 #include "server/core/protocol.h"
 #include "server/core/tls_conn.h"
 #include "server/core/worker.h"
@@ -289,8 +289,8 @@ logins_turn(struct worker *w)
 
 /* A client that has not logged in sends ordinary sets too, and their values are read as "NAME
  * PASSWORD". People also swap the two. So the log gets a NAME only if such a user EXISTS. */
-static void
-note_failure(struct conn *c, struct slice name, bool exists)
+void
+conn_count_failed_login(struct conn *c, struct slice name, bool exists)
 {
 	char from[ENDPOINT_TEXT_MAX];
 
@@ -317,7 +317,8 @@ conclude(struct conn *c, struct slice name, bool right)
 	else if (right)
 		(void)conn_set_user(c, name);
 	else if (!c->worker->users->is_outdated)
-		note_failure(c, name, users_find(&c->worker->users->users, name) != NULL);
+		conn_count_failed_login(
+		    c, name, users_find(&c->worker->users->users, name) != NULL);
 	return right;
 }
 
@@ -405,25 +406,28 @@ login_free(struct conn_report *report)
 	(void)login_end(&login);
 }
 
-/* Applies a login with -Y or -S. Returns whether PASSWORD is right. */
-static bool
-log_in_at_once(struct logins *l, struct conn *c, struct slice name, struct slice password)
+/* conn_log_in with -Y or -S. As in memcached, the password file comes before libsasl2. */
+static void
+log_in_without_users(struct conn *c, struct slice name, struct slice password, login_reply *reply,
+    const void *request, size_t size)
 {
+	struct logins *l = c->worker->server->logins;
 	enum password_match match;
 
 	if (l->source == LOGINS_PWDB)
 		logins_follow_file(l);
 	lock_take(&l->lock);
-	if (l->source == LOGINS_LIBSASL)
-		match = auth_sasl_check(name, password) ? PASSWORD_RIGHT : PASSWORD_NO_USER;
-	else
-		match = password_file_check(&l->passwords, name, password);
+	match = password_file_check(&l->passwords, name, password);
 	lock_release(&l->lock);
+	if (match != PASSWORD_RIGHT && l->asks_sasl) {
+		conn_log_in_by_sasl(c, name, password, reply, request, size);
+		return;
+	}
 	if (match == PASSWORD_RIGHT)
 		c->authenticated = true;
 	else
-		note_failure(c, name, match == PASSWORD_WRONG);
-	return match == PASSWORD_RIGHT;
+		conn_count_failed_login(c, name, match == PASSWORD_WRONG);
+	reply(c, request, match == PASSWORD_RIGHT);
 }
 
 /* Applies --default-user to NAME. */
@@ -456,7 +460,7 @@ conn_log_in(struct conn *c, struct slice name, struct slice password, login_repl
 	if (!protocol_of(c)->keeps_login)
 		conn_log_out(c);
 	if (l->source != LOGINS_USERS) {
-		reply(c, request, log_in_at_once(l, c, name, password));
+		log_in_without_users(c, name, password, reply, request, size);
 		return;
 	}
 	if (w->users == NULL ||
@@ -497,7 +501,7 @@ conn_refuse_login(struct conn *c)
 {
 	conn_log_out(c);
 	counter_add(c->worker, auth_cmds, 1);
-	note_failure(c, SLICE_LITERAL(""), false);
+	conn_count_failed_login(c, SLICE_LITERAL(""), false);
 }
 
 /* ---------------------------------------------------------------- tasks */

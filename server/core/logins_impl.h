@@ -37,7 +37,8 @@ struct login {
 	char name[USER_TEXT_MAX], password[USER_TEXT_MAX];
 	char hash[PASSWORD_HASH_MAX];
 	login_reply *reply;
-	void (*run)(void *request); /* NULL unless it is a task */
+	void (*run)(void *request);     /* NULL unless it is a task */
+	void (*discard)(void *request); /* frees what the request owns; may be NULL */
 	size_t request_size;
 	max_align_t request[];
 };
@@ -48,8 +49,9 @@ struct logins {
 	enum login_source source; /* never LOGINS_PASSWORD */
 	bool (*read_users)(struct users *users, const char *path, char error[USERS_ERROR_MAX]);
 	const char *path;
-	bool is_given; /* see logins_new_with */
-	bool is_local; /* see logins_new_local */
+	bool is_given;  /* see logins_new_with */
+	bool is_local;  /* see logins_new_local */
+	bool asks_sasl; /* libsasl2 has users: see logins_sasl.h */
 	bool began_with_anybody;
 	sem_t followed; /* with IS_LOCAL: all workers may have the latest list now */
 	sem_t wanted;   /* counts what was queued, and the wish to end */
@@ -73,8 +75,9 @@ struct logins {
 	const struct user_list *own GUARDED_BY(lock);  /* see logins_take_own */
 	struct password_file passwords GUARDED_BY(lock);
 	struct login_queue queue GUARDED_BY(lock), over GUARDED_BY(lock);
-	uint32_t over_count;                     /* atomic */
-	struct endpoint served GUARDED_BY(lock); /* who was served last */
+	struct login_queue exchanges GUARDED_BY(lock); /* see logins_sasl.h */
+	uint32_t over_count;                           /* atomic */
+	struct endpoint served GUARDED_BY(lock);       /* who was served last */
 	struct login_cache *cache; /* under the lock, but for its key; NULL with IS_LOCAL */
 };
 
@@ -97,6 +100,9 @@ const struct user_list *logins_take_nobody(struct logins *l);
 
 /* Counts a worker that now serves by LIST. */
 void logins_count_worker(struct logins *l, const struct user_list *list);
+
+/* Counts and audits a failed login. The log gets NAME only if such a user EXISTS. */
+void conn_count_failed_login(struct conn *c, struct slice name, bool exists);
 
 /* Reloads the file if it has changed. */
 void logins_follow_file(struct logins *l);

@@ -17,6 +17,7 @@
 #include "server/core/errand.h"
 #include "server/core/input_budget.h"
 #include "server/core/logins.h"
+#include "server/core/logins_sasl.h"
 #include "server/core/objects.h"
 #include "server/core/region_hooks.h"
 #include "server/core/server.h"
@@ -79,6 +80,7 @@ closed(struct conn *c)
 	pause_closed(c);
 	backup_pause_closed(c);
 	await_conn_closed(c);
+	conn_end_login_steps(c);
 	if (!LIST_EMPTY(&c->worker->object_uploads))
 		c->worker->server->objects->abandon(c);
 	if (c->worker->cluster == NULL)

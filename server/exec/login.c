@@ -1,10 +1,12 @@
 /* server/exec/login.c: logins in the memcached protocols, and their replies. */
 #include <string.h>
+#include <strings.h>
 
+#include "auth/auth_sasl.h"
 #include "proto/binary.h"
 #include "proto/reply.h"
 #include "server/command/authorize.h"
-#include "server/core/logins.h"
+#include "server/core/logins_sasl.h"
 #include "server/exec/impl.h"
 
 /* Answers the login COMMAND, whose slices may no longer be valid. */
@@ -47,34 +49,51 @@ split_plain(struct slice message, struct slice *user, struct slice *password)
 	return true;
 }
 
-/* Answers a request that logs nobody in, and counts it as a failure. The client has to log in again. */
 static void
-refuse(struct conn *c, const struct command *cmd)
+send_challenge(struct conn *c, const void *command, struct slice challenge)
 {
-	conn_refuse_login(c);
-	answer_login(c, cmd, false);
+	const struct command *cmd = command;
+	char *p = outq_reserve(&c->out, &c->worker->source, BINARY_HEADER_SIZE + challenge.len);
+
+	if (p != NULL)
+		outq_commit(&c->out,
+		    reply_binary_failure(p, &cmd->binary, BINARY_STATUS_AUTH_CONTINUE, challenge));
+}
+
+static void
+take_step(struct conn *c, const struct command *cmd, bool is_first)
+{
+	const struct login_step step = {
+	    .is_first = is_first,
+	    .mechanism = cmd->key,
+	    .message = cmd->value,
+	    .reply = answer_login,
+	    .challenge = send_challenge,
+	};
+
+	conn_log_in_step(c, &step, cmd, sizeof(*cmd));
 }
 
 void
 exec_sasl_mechanisms(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
-	binary_text(c, cmd, SLICE_LITERAL("PLAIN"));
+	binary_text(c, cmd, auth_sasl_mechanisms());
 }
 
 void
 exec_sasl_auth(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
+	const bool is_plain = cmd->key.len == 5 && strncasecmp(cmd->key.ptr, "PLAIN", 5) == 0;
 	struct slice user, password;
 
-	if (slice_is(cmd->key, "PLAIN") && split_plain(cmd->value, &user, &password))
+	if (is_plain && auth_sasl_offers_plain() && split_plain(cmd->value, &user, &password))
 		begin_login(c, cmd, user, password);
 	else
-		refuse(c, cmd);
+		take_step(c, cmd, true);
 }
 
-/* PLAIN has one step. */
 void
 exec_sasl_step(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
-	refuse(c, cmd);
+	take_step(c, cmd, false);
 }

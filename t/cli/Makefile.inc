@@ -24,6 +24,7 @@ SCRIPT_TESTS += \
 	t/cli/test_full_first_load.py \
 	t/cli/mistakes.py \
 	t/cli/test_restart.py \
+	t/cli/test_sasl.py \
 	t/cli/test_script.py \
 	t/cli/test_tmpfs.py \
 	t/cli/test_users.py

@@ -3,7 +3,6 @@
 import os
 import signal
 import struct
-import subprocess
 import sys
 import tempfile
 import threading
@@ -85,7 +84,7 @@ def sasl_works(server, user, password):
 def has_libsasl():
     """Whether it is built in."""
     with open(ringcached_path(), "rb") as f:
-        return b"libsasl2 is not" not in f.read()
+        return b"libsasl2, which is not built in" not in f.read()
 
 
 class TextFile(unittest.TestCase):
@@ -332,63 +331,6 @@ class Sasl(unittest.TestCase):
                     client.close()
             self.assertTrue(sasl_works(server, b"alice", b"secret"))
             self.assertEqual(server.stop(), 0)
-
-    def test_without_a_file(self):
-        del os.environ["MEMCACHED_SASL_PWDB"]
-        if has_libsasl():
-            self.skipTest("built with libsasl2")
-        status, said = run(*USER, "-S", "-l", "127.0.0.1", "-p", "0")
-        self.assertEqual(status, 1)
-        self.assertIn("MEMCACHED_SASL_PWDB", said)
-
-    def sasldb(self, *people):
-        """A data base of libsasl2 with PEOPLE, each the options of saslpasswd2 and a name."""
-        del os.environ["MEMCACHED_SASL_PWDB"]
-        if not has_libsasl():
-            self.skipTest("built without libsasl2")
-        directory = tempfile.mkdtemp(prefix="ringcache-")
-        os.chmod(directory, 0o755)
-        base = os.path.join(directory, "db")
-        with open(os.path.join(directory, "memcached.conf"), "w", encoding="ascii") as f:
-            f.write(f"pwcheck_method: auxprop\nauxprop_plugin: sasldb\nsasldb_path: {base}\n")
-        for command in people:
-            at = command.index("saslpasswd2") + 1
-            made = subprocess.run([*command[:at], "-a", "memcached", "-c", "-p", "-f", base, *command[at:]], input=b"secret", check=False)
-            if made.returncode != 0:
-                self.skipTest("no saslpasswd2")
-        os.chmod(base, 0o644)
-        os.environ["SASL_CONF_PATH"] = directory
-        self.addCleanup(os.environ.pop, "SASL_CONF_PATH")
-
-    def test_with_libsasl2(self):
-        self.sasldb(["saslpasswd2", "alice"])
-        with Server("-S") as server:
-            self.assertTrue(sasl_works(server, b"alice", b"secret"))
-            self.assertFalse(sasl_works(server, b"alice", b"wrong"))
-            self.assertFalse(sasl_works(server, b"bob", b"secret"))
-
-    def test_with_libsasl2_on_a_host_with_a_domain(self):
-        """Users of the host's short name, as saslpasswd2 makes them, and those of its full name."""
-        hosts = tempfile.NamedTemporaryFile(prefix="ringcache-")
-        hosts.write(b"127.0.0.1 localhost\n127.0.1.1 cache1.example.com cache1\n")
-        hosts.flush()
-        os.chmod(hosts.name, 0o644)
-        script = f'mount --bind {hosts.name} /etc/hosts && hostname cache1 && exec "$0" "$@"'
-        there = ["unshare", "-um", "sh", "-c", script]
-        if not IS_ROOT or subprocess.run([*there, "true"], capture_output=True, check=False).returncode != 0:
-            self.skipTest("no host with another name can be made")
-        self.sasldb([*there, "saslpasswd2", "alice"], ["saslpasswd2", "-u", "cache1.example.com", "bob"],
-                    ["saslpasswd2", "-u", "elsewhere", "carol"])
-
-        class There(Server):
-            def command(self):
-                return [*there, *super().command()]
-
-        with There("-S") as server:
-            for user in (b"alice", b"bob", b"alice@cache1", b"carol@elsewhere"):
-                self.assertTrue(sasl_works(server, user, b"secret"), user)
-                self.assertFalse(sasl_works(server, user, b"wrong"), user)
-            self.assertFalse(sasl_works(server, b"carol", b"secret"))
 
 
 if __name__ == "__main__":
