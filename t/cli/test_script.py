@@ -94,6 +94,12 @@ class Server(Tree):
                     self.assertIn(line, self.read("said"))
                 self.end(process)
 
+    def test_a_cluster_with_sasl(self):
+        self.write("passwords", "alice:secret\n")
+        process = self.start("MEMCACHED_SASL_PWDB=passwords", "--cluster 2 -S")
+        wait_for(lambda: "With -S" in self.read("said") or process.poll() is not None, "its greeting")
+        self.assertIn("Started a cluster", self.read("said"))
+
     def test_two_regions_follow_each_other(self):
         process = self.start("", "--regions -p 7000")
         wait_for(lambda: "kill -STOP" in self.read("said") or process.poll() is not None, "its greeting")
