@@ -25,7 +25,7 @@ MIB = 2**20
 KEY_SIZE = 20
 KEY = b"k%019d"
 HEAD = struct.Struct("<QQ")  # a value begins with the number of its key and its version
-NOISE = random.Random(1).randbytes(2**17)
+NOISE = random.Random(1).randbytes(2**21)
 BATCH = 64  # keys per send
 DROP_INTERVAL = 0.02  # seconds
 
@@ -55,6 +55,29 @@ def direct_write_speed(directory: Path, mebibytes: int) -> float:
     finally:
         os.close(file)
         path.unlink()
+
+
+@contextlib.contextmanager
+def throttled_reads(pid: int, file: Path, rate: float) -> Iterator[None]:
+    """The process reads RATE bytes per second from the disk of FILE. That requires root, and the I/O controller of cgroups."""
+    device = Path(f"/sys/dev/block/{os.major(file.stat().st_dev)}:{os.minor(file.stat().st_dev)}").resolve()
+    disk = ((device.parent if (device / "partition").exists() else device) / "dev").read_text().strip()
+    is_v1 = Path("/sys/fs/cgroup/blkio").exists()
+    root = Path("/sys/fs/cgroup/blkio" if is_v1 else "/sys/fs/cgroup")
+    own = re.search(r"^\d+:%s:/(.*)$" % ("blkio" if is_v1 else ""), Path(f"/proc/{pid}/cgroup").read_text(), re.M)
+    group = root / f"ringcache-bench-{pid}"
+    group.mkdir()
+    try:
+        if is_v1:
+            (group / "blkio.throttle.read_bps_device").write_text(f"{disk} {rate:.0f}")
+        else:
+            (group / "io.max").write_text(f"{disk} rbps={rate:.0f}")
+        (group / "cgroup.procs").write_text(str(pid))
+        yield
+    finally:
+        for member in (group / "cgroup.procs").read_text().split():
+            (root / (own[1] if own else "") / "cgroup.procs").write_text(member)
+        group.rmdir()
 
 
 class Node:
@@ -251,10 +274,17 @@ class Ringcache(Node):
                 benchlib.tell(f"{self.name}: stats flash has {name} {value}")
 
 
+class ExtPath(Ringcache):
+    """Ringcache with the option of extstore."""
+
+    def options(self) -> list[str]:
+        return ["-o", f"ext_path={self.file}:{self.size}m"]
+
+
 class Extstore(Node):
     def options(self) -> list[str]:
         # extstore frees whole pages, and keeps several open. A small file has too few of 64 MiB.
-        return ["-o", f"ext_path={self.file}:{self.size}m,ext_page_size={64 if self.size >= 8192 else 8}"]
+        return ["-o", f"ext_page_size={64 if self.size >= 8192 else 8},ext_path={self.file}:{self.size}m"]
 
     def disk_hits(self) -> int:
         return self.stat("get_extstore") - self.stat("miss_from_extstore")

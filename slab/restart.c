@@ -354,9 +354,7 @@ save_with(struct store *st, uint64_t wall, const struct store_section *sections,
 	    {STORE_SECTION_FLUSH_MARKS, marks},
 	    {SECTION_DICTIONARIES, dictionaries},
 	    {SECTION_SUBCLASSES, subclasses},
-	    {STORE_SECTION_STUBS,
-		slice_of((const char *)&st->flash.file.id,
-		    store_flash_stats(st).items > 0 ? sizeof(st->flash.file.id) : 0)},
+	    {STORE_SECTION_STUBS, stubs_section(st)},
 	};
 	const unsigned own_count = sizeof(own) / sizeof(*own);
 	const size_t size = sections_write(sections, count, NULL);
@@ -646,7 +644,7 @@ restart_reserve(const struct store *st, size_t dictionaries)
 	    section_room(QUOTA_SLOTS * sizeof(struct quota_saved)) +
 	    sizeof(struct meta_page) * st->pages_max + section_room(st->pages_max) +
 	    section_room(sizeof(st->epoch_ms)) + section_room(1) + section_room(dictionaries) +
-	    section_room(sizeof(st->flash.file.id)) +
+	    section_room(sizeof(st->flash.totals->ids)) +
 	    (st->options.has_sections ? STORE_SECTIONS_ROOM : 0);
 	char path[4096];
 	bool good;

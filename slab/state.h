@@ -175,6 +175,8 @@ struct largest_item {
 /* All atomic. See slab/flash. */
 struct flash_totals {
 	uint64_t items, bytes, moves;
+	uint64_t bytes_in[FLASH_FILES_MAX];
+	uint64_t ids[FLASH_FILES_MAX]; /* of the files; see store_flash_attach */
 	uint64_t items_in[QUOTA_SLOTS];
 	uint32_t debt[QUOTA_SLOTS]; /* pages that stubs have borrowed; see share.c */
 	uint64_t evictions[FLASH_EVICTIONS];

@@ -171,7 +171,7 @@ item_leave_index(struct store *st, const struct store_key *key, uint32_t ref, st
 			.slab_class = c->number});
 	}
 	if (reason == UNLINK_EVICTED && store_has_flash(st))
-		stub_count_eviction(st, it, origin);
+		stub_count_eviction(st, key->hash, it, origin);
 	if (reason == UNLINK_EVICTED)
 		PROBE_FIRE(3, evict, (uint32_t)c->number, key->data, key->len);
 	sampled_gone(st, key->hash, it, fate_of(st, it, reason));

@@ -188,8 +188,8 @@ open_files(struct server *server)
 	static struct flash_option o;
 
 	if (flash_option_of(s, &o, error) == FLASH_WANTED) {
-		const struct flash_options options = {.path = o.path,
-		    .size = o.size,
+		const struct flash_options options = {.files = {{o.files[0].path, o.files[0].size}},
+		    .file_count = 1,
 		    .value_min = o.value_min,
 		    .memory_limit = s->memory_limit,
 		    .workers = s->threads,

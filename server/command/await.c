@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/monotonic.h"
+#include "server/flash/flash.h"
 #include "slab/locks/holds.h"
 
 /* So many grants are served in a row before the worker turns to its sockets. */
@@ -433,6 +434,18 @@ await_disk(struct conn *c, const struct store_key *key)
 		return;
 	w->awaits.retry.ring = on_retry;
 	alarm_set(w, &w->awaits.retry, worker_clock_ms(w) + DISK_RETRY_MS);
+}
+
+/* All clients of another node share its link, so a forwarded value does not wait. */
+bool
+await_flash_room(struct conn *c, size_t size)
+{
+	if (likely(c->worker->flash == NULL) || c->inner ||
+	    !flash_delays_value(c->worker->server->flash, size))
+		return false;
+	if (wait_of(c) == NULL)
+		await_disk(c, NULL);
+	return true;
 }
 
 bool

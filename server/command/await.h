@@ -95,6 +95,10 @@ bool await_was_delayed(void);
 /* await_delay for a few milliseconds, while the flash disk or the evictions catch up. */
 void await_disk(struct conn *c, const struct store_key *key);
 
+/* C is about to store a value of SIZE bytes. If the flash disks could not take what that displaces,
+ * this calls await_disk and returns true. */
+bool await_flash_room(struct conn *c, size_t size);
+
 /* Treats KEY as locked for the running command of V, an inner connection. */
 void await_bar(struct conn *v, const struct store_key *key);
 

@@ -120,15 +120,25 @@ only_marks_a_miss(const struct command *cmd)
 	    !(cmd->meta.flags & (META_FLAG('R') | META_FLAG('T') | META_FLAG('E')));
 }
 
-/* False, and the command is dismissed, if it has to wait for the disk. Nobody waits for the reply to a
- * restore as for a write, so it pauses rather than evict. */
+/* Nobody waits for the reply to a restore as for a write, so it pauses rather than evict. A large value
+ * of memcached's protocols has waited while it arrived. */
+static bool
+awaits_disk(const struct conn *c, const struct command *cmd)
+{
+	const struct flash *flash = c->worker->server->flash;
+
+	if (cmd->op == OP_RESTORE || cmd->op == OP_RESP_RESTORE)
+		return flash_is_busy(flash);
+	return cmd->op > OP_COUNT && flash_delays_value(flash, cmd->resp.bytes.len);
+}
+
+/* False, and the command is dismissed, if it has to wait for the disk. */
 static __attribute__((noinline)) bool
 passes_flash(struct conn *c, const struct command_call *call, bool reads)
 {
 	const struct command *cmd = call->cmd;
 
-	if ((cmd->op == OP_RESTORE || cmd->op == OP_RESP_RESTORE) &&
-	    flash_is_busy(c->worker->server->flash)) {
+	if (awaits_disk(c, cmd)) {
 		store_dismiss(c->worker->store);
 		await_disk(c, call->key);
 		return false;

@@ -112,6 +112,7 @@ void
 exec_binary_touch(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
 	struct worker *w = c->worker;
+	const uint32_t exptime = lifetime_exptime(w, key, (uint32_t)cmd->exptime);
 	struct value_format format = binary_format(cmd);
 	struct store_entry entry;
 	struct store_view view;
@@ -119,14 +120,14 @@ exec_binary_touch(struct conn *c, const struct command *cmd, const struct store_
 
 	store_enter(w->store, key, &entry);
 	if (cmd->op != OP_BIN_TOUCH)
-		store_entry_need_value(&entry);
+		store_entry_want_value(&entry, &exptime);
 	hit = store_entry_has_string(&entry);
 	if (!hit) {
 		store_leave(&entry);
-		missed_touch(w, key, lifetime_exptime(w, key, (uint32_t)cmd->exptime));
+		missed_touch(w, key, exptime);
 	} else {
 		store_entry_count(&entry);
-		store_entry_touch(&entry, lifetime_exptime(w, key, (uint32_t)cmd->exptime));
+		store_entry_touch(&entry, exptime);
 		view = entry.view;
 		view.version = cas_shown(w, view.version);
 		if (cmd->op == OP_BIN_TOUCH) {

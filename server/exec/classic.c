@@ -87,7 +87,7 @@ get_and_touch(struct conn *c, const struct store_key *key, bool with_cas, uint32
 	struct store_view view;
 
 	store_enter(c->worker->store, key, &entry);
-	store_entry_need_value(&entry);
+	store_entry_want_value(&entry, &exptime);
 	if (!store_entry_has_string(&entry)) {
 		store_leave(&entry);
 		missed_touch(c->worker, key, exptime);

@@ -305,13 +305,16 @@ mg_locked(struct conn *c, const struct command *cmd, const struct store_key *key
 	struct store_entry entry;
 	struct store_view view;
 	const bool can_win = may_win(c, cmd, key);
+	const uint32_t exptime = has(cmd, 'T') ? lifetime_exptime(w, key, cmd->meta.ttl) : 0;
 	bool created = false;
 
 	ASSERT(seen == NULL || to_be_won(seen));
 	mg_make_empty(w, cmd, key, &pending);
 	store_enter(w->store, key, &entry);
-	if (has(cmd, 'v'))
+	if (has(cmd, 'v') && has(cmd, 'N'))
 		store_entry_need_value(&entry);
+	else if (has(cmd, 'v'))
+		store_entry_want_value(&entry, has(cmd, 'T') ? &exptime : NULL);
 	if (!entry.found && pending.ref != 0) {
 		win_begin(c, cmd, key);
 		created = store_entry_put(&entry, &pending, wanted_version(cmd), STORE_WON);
@@ -321,7 +324,7 @@ mg_locked(struct conn *c, const struct command *cmd, const struct store_key *key
 		store_abort(w->store, &pending);
 		win_end(c, key);
 		if (has(cmd, 'T'))
-			missed_touch(w, key, lifetime_exptime(w, key, cmd->meta.ttl));
+			missed_touch(w, key, exptime);
 		return false;
 	}
 	mg_change(c, cmd, &entry, created, can_win, seen, &facts);

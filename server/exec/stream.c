@@ -117,8 +117,11 @@ static enum upload_answer
 stream_write(struct conn *c, struct conn_stream *s, struct slice *input)
 {
 	size_t n = input->len < s->left ? input->len : s->left;
-	enum upload_answer answer = uploads_ask(c, &s->upload, &s->pending, n);
+	enum upload_answer answer;
 
+	if (await_flash_room(c, s->pending.size))
+		return UPLOAD_WAIT;
+	answer = uploads_ask(c, &s->upload, &s->pending, n);
 	if (answer == UPLOAD_GO &&
 	    store_pending_write(c->worker->store, &s->pending, input->ptr, n) != STORE_OK)
 		answer = UPLOAD_REFUSED;

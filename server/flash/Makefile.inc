@@ -9,6 +9,7 @@ server_flash_libflash_a_SOURCES = \
 	server/flash/peeks.c \
 	server/flash/places.c \
 	server/flash/reader.c \
+	server/flash/state.c \
 	server/flash/values.c \
 	server/flash/writer.c
 EXTRA_DIST += server/flash/README.md

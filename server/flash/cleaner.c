@@ -1,4 +1,4 @@
-/* server/flash/cleaner.c: frees the oldest part of the ring before the head gets there.
+/* server/flash/cleaner.c: frees the oldest part of a file before the head gets there.
  *
  * The file has no keys, so a scan of the store finds the stubs of that part. While the file has much
  * dead space, their values are written again. Otherwise only those that were read are, and the others
@@ -29,8 +29,8 @@
 #define BUFFER_REST 1000u /* microseconds */
 
 struct cleaner {
-	struct flash *flash;
-	enum flash_state logged;
+	struct flash_file *file;
+	struct logged_state logged;
 
 	/* Of the present pass. */
 	uint64_t begin, end;
@@ -45,16 +45,37 @@ struct cleaner {
 static bool
 is_stopping(const struct cleaner *c)
 {
-	return load_acquire(&c->flash->is_stopping);
+	return load_acquire(&c->file->flash->is_stopping);
 }
 
 static void
 rest(struct cleaner *c, uint64_t microseconds)
 {
-	flash_log_state(c->flash, &c->logged);
+	file_log_state(c->file, &c->logged);
 	store_thread_pause();
-	bell_wait(&c->flash->cleaned.bell, microseconds);
+	bell_wait(&c->file->cleaned.bell, microseconds);
 	store_thread_resume();
+}
+
+/* ---------------------------------------------------------------- the room of a file */
+
+/* How far one value can move the head, if it skips the end of the file. */
+static uint64_t
+leap_of(const struct flash_file *f)
+{
+	return 2 * (uint64_t)load_relaxed(&f->largest);
+}
+
+static uint64_t
+kept_bytes(const struct flash_file *f)
+{
+	return f->capacity / 4 * KEPT_QUARTERS - leap_of(f);
+}
+
+uint64_t
+file_usable_bytes(const struct flash_file *f)
+{
+	return f->capacity / FLASH_ZONES * (FLASH_ZONES - DUE_ZONES - 1) - leap_of(f);
 }
 
 /* ---------------------------------------------------------------- writing again */
@@ -63,30 +84,30 @@ rest(struct cleaner *c, uint64_t microseconds)
 static void
 rewrite(struct cleaner *c, const struct flash_read *read)
 {
-	struct flash *f = c->flash;
+	struct flash_file *f = c->file;
 
-	while ((flash_is_busy(f) || flash_is_unusable(f)) && !is_stopping(c) &&
-	    !flash_has_overwritten(f, &read->stub.place))
+	while ((flash_is_busy(f->flash) || file_is_unusable(f)) && !is_stopping(c) &&
+	    !file_has_overwritten(f, &read->stub.place))
 		rest(c, BUFFER_REST);
 	if (is_stopping(c))
 		return;
-	if (store_stub_rewrite(f->store, &read->stub, read->value))
-		(void)add_relaxed(&f->n.rewritten_bytes, read->stub.place.size);
+	if (store_stub_rewrite(f->flash->store, &read->stub, read->value))
+		(void)add_relaxed(&f->flash->n.rewritten_bytes, read->stub.place.size);
 	else
-		store_stub_evict(f->store, &read->stub, FLASH_EVICTED_BEHIND);
+		store_stub_evict(f->flash->store, &read->stub, FLASH_EVICTED_BEHIND);
 }
 
 /* A value that the buffer refuses is evicted, so it rather stays in memory if the disk is behind. */
 static void
 move_loaded(struct cleaner *c, const struct store_key *key)
 {
-	struct flash *f = c->flash;
+	struct flash_file *f = c->file;
 
 	for (unsigned tries = 0; tries < MOVE_TRIES; tries++) {
-		while (flash_is_busy(f) && !is_stopping(c))
+		while (file_is_busy(f) && !is_stopping(c))
 			rest(c, BUFFER_REST);
-		if (flash_is_unusable(f) || flash_buffer_used(f) > f->buffer_size / 2 ||
-		    store_move_out(f->store, key))
+		if (file_is_unusable(f) || file_buffer_used(f) > f->buffer.size / 2 ||
+		    store_move_out(f->flash->store, key))
 			return;
 		rest(c, BUFFER_REST);
 	}
@@ -96,7 +117,7 @@ move_loaded(struct cleaner *c, const struct store_key *key)
 static void
 finish_reads(struct cleaner *c)
 {
-	struct flash *f = c->flash;
+	struct flash_file *f = c->file;
 	struct flash_read *read;
 	struct read_list ended;
 
@@ -110,7 +131,7 @@ finish_reads(struct cleaner *c)
 			if (read->result == READ_OK)
 				rewrite(c, read);
 			else
-				read_evict(f, read);
+				read_evict(read);
 			free(read);
 			c->reads--;
 		}
@@ -123,12 +144,12 @@ finish_reads(struct cleaner *c)
 static bool
 is_kept(struct cleaner *c, const struct store_key *key, const struct stub *stub)
 {
-	const struct flash *f = c->flash;
+	const struct flash_file *f = c->file;
 
-	if (flash_has_overwritten(f, &stub->place))
+	if (file_has_overwritten(f, &stub->place))
 		return false;
 	/* Its pool has stopped evicting since the value moved. */
-	if (!store_flash_serves(f->store, quota_slot(f->store, key)))
+	if (!store_flash_serves(f->flash->store, quota_slot(f->flash->store, key)))
 		return true;
 	if (c->keeps_all)
 		return true;
@@ -139,35 +160,41 @@ is_kept(struct cleaner *c, const struct store_key *key, const struct stub *stub)
 }
 
 static bool
+is_due(const struct cleaner *c, struct flash_place place)
+{
+	return place.file == c->file->number && place.position < c->end;
+}
+
+static bool
 visit(void *cleaner, const struct store_key *key, const struct store_view *view)
 {
 	const struct cleaner *c = cleaner;
-	const struct flash_options *options = &c->flash->options;
+	const struct flash_options *options = &c->file->flash->options;
 
 	if (store_view_is_stub(view))
-		return store_view_place(view).position < c->end;
+		return is_due(c, store_view_place(view));
 	return options->syncs && view->type == STORE_STRING && view->size >= options->value_min &&
-	    places_know(c->flash, key->hash, c->begin, c->end);
+	    places_know(c->file, key->hash, c->begin, c->end);
 }
 
 static bool
 take(void *cleaner, const struct store_key *key)
 {
 	struct cleaner *c = cleaner;
-	struct flash *f = c->flash;
+	struct flash_file *f = c->file;
 	struct flash_read *read = NULL;
 	struct stub stub;
 
-	if (!store_find_stub(f->store, key->hash, &stub)) {
-		if (f->options.syncs)
+	if (!store_find_stub(f->flash->store, key->hash, &stub)) {
+		if (f->flash->options.syncs)
 			move_loaded(c, key);
 		return true;
 	}
-	if (stub.place.position >= c->end)
+	if (!is_due(c, stub.place))
 		return true;
-	if (!is_kept(c, key, &stub) || (read = read_new(f, &stub, sizeof(*read))) == NULL) {
-		store_stub_evict(
-		    f->store, &stub, c->keeps_all ? FLASH_EVICTED_BEHIND : FLASH_EVICTED_FULL);
+	if (!is_kept(c, key, &stub) || (read = read_new(f->flash, &stub, sizeof(*read))) == NULL) {
+		store_stub_evict(f->flash->store, &stub,
+		    c->keeps_all ? FLASH_EVICTED_BEHIND : FLASH_EVICTED_FULL);
 		return true;
 	}
 	read->mailbox = &f->cleaned;
@@ -183,17 +210,17 @@ static void
 clean(struct cleaner *c, uint64_t end)
 {
 	static const struct item_scan_ops ops = {.visit = visit, .take = take};
-	struct flash *f = c->flash;
+	struct flash_file *f = c->file;
 	const uint64_t zone = f->capacity / FLASH_ZONES;
 	struct item_scan scan = {0};
 
 	ASSERT(end > load_relaxed(&f->floor) && c->reads == 0);
 	c->begin = load_relaxed(&f->floor);
 	c->end = end;
-	c->keeps_all = store_flash_stats(f->store).bytes <= f->capacity / 4 * KEPT_QUARTERS;
+	c->keeps_all = file_live_bytes(f) <= kept_bytes(f);
 	c->budget = zone / 4 * KEPT_QUARTERS;
 	store_relaxed(&f->floor, end);
-	item_scan_begin(&scan, f->store, &ops, c);
+	item_scan_begin(&scan, f->flash->store, &ops, c);
 	while (!is_stopping(c) && item_scan_run(&scan, SCAN_STEPS) != ITEM_SCAN_DONE)
 		store_thread_quiescent();
 	item_scan_fini(&scan);
@@ -201,21 +228,20 @@ clean(struct cleaner *c, uint64_t end)
 }
 
 static uint64_t
-lead_of(const struct flash *f)
+lead_of(const struct flash_file *f)
 {
-	const uint64_t kept = f->capacity / 4 * KEPT_QUARTERS;
-	const uint64_t live = store_flash_stats(f->store).bytes;
+	const uint64_t kept = kept_bytes(f), live = file_live_bytes(f);
 
-	return DUE_ZONES * (f->capacity / FLASH_ZONES) +
+	return DUE_ZONES * (f->capacity / FLASH_ZONES) + leap_of(f) +
 	    (live < kept ? kept - live : 0) / SPARE_PART;
 }
 
 void *
-cleaner_main(void *flash)
+cleaner_main(void *file)
 {
-	struct flash *f = flash;
+	struct flash_file *f = file;
 	const uint64_t zone = f->capacity / FLASH_ZONES;
-	struct cleaner c = {.flash = f};
+	struct cleaner c = {.file = f};
 
 	TAILQ_INIT(&c.outbox);
 	store_thread_join();

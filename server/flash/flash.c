@@ -1,8 +1,6 @@
-/* server/flash/flash.c: the life of the file and its threads, its state and its statistics. */
-#include <errno.h>
+/* server/flash/flash.c: the life of the files and their threads. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <sys/param.h>
 
 #include "base/log.h"
@@ -10,140 +8,14 @@
 #include "base/monotonic.h"
 #include "server/flash/impl.h"
 
-#define BUFFER_MAX         ((uint64_t)16 << 20)
-#define BUFFER_PART        4u  /* of a small file */
-#define VALUE_PART         64u /* of the file: the largest value */
+#define BUFFERS_MAX        ((uint64_t)16 << 20) /* of all files, if each gets BUFFER_LEAST */
+#define BUFFER_LEAST       ((uint64_t)4 << 20)
+#define VALUE_PART         4u /* of a file: its buffer, and its largest value */
 #define WORKERS_PER_READER 4u
+#define JOIN_SECONDS       5
 
-#define HUNG_MS      5000u  /* a write or a sync */
-#define REMEMBER_MS  10000u /* a refused value or a failed read shows in the state for so long */
-#define JOIN_SECONDS 5
-
-/* ---------------------------------------------------------------- state */
-
-static bool
-is_recent(const uint64_t *then, uint64_t now)
-{
-	const uint64_t at = load_relaxed(then);
-
-	return at != 0 && now < at + REMEMBER_MS;
-}
-
-static bool
-is_overdue(const uint64_t *began, uint64_t now)
-{
-	const uint64_t at = load_relaxed(began);
-
-	return at != 0 && now >= at + HUNG_MS;
-}
-
-static bool
-is_hung(const struct flash *f, uint64_t now)
-{
-	return load_relaxed(&f->hung_workers) > 0 || is_overdue(&f->write_began_ms, now) ||
-	    is_overdue(&f->sync_began_ms, now);
-}
-
-bool
-flash_is_unusable(const struct flash *f)
-{
-	return load_relaxed(&f->failed_ms) != 0 || is_hung(f, monotonic_ms());
-}
-
-enum flash_state
-flash_state(const struct flash *f)
-{
-	const uint64_t now = monotonic_ms();
-
-	if (flash_is_unusable(f) || is_recent(&f->read_failed_ms, now))
-		return FLASH_FAILED;
-	return is_recent(&f->refused_ms, now) ? FLASH_BEHIND : FLASH_OK;
-}
-
-const char *
-flash_state_name(enum flash_state state)
-{
-	static const char *const names[] = {
-	    [FLASH_OK] = "ok", [FLASH_BEHIND] = "behind", [FLASH_FAILED] = "failed"};
-
-	return names[state];
-}
-
-static int
-last_error(const struct flash *f)
-{
-	return is_hung(f, monotonic_ms()) ? ETIME : load_relaxed(&f->last_error);
-}
-
-void
-flash_log_state(const struct flash *f, enum flash_state *logged)
-{
-	const enum flash_state state = flash_state(f);
-
-	if (state == *logged)
-		return;
-	if (state == FLASH_FAILED)
-		log_error("flash: the disk of %s has failed, so items on it may be misses: %s",
-		    f->options.path,
-		    last_error(f) == ETIME ? "it does not answer" : strerror(last_error(f)));
-	else if (state == FLASH_BEHIND)
-		log_warn("flash: evicting items, because they come faster than %s allows",
-		    f->options.write_rate != 0 ? "the disk or --flash-write-rate" : "the disk");
-	else
-		log_notice("flash: %s works normally again", f->options.path);
-	*logged = state;
-}
-
-void
-flash_stats(const struct flash *f, struct flash_stats *stats)
-{
-	*stats = (struct flash_stats){
-	    .state = flash_state(f),
-	    .last_error = last_error(f),
-	    .size = f->capacity + FLASH_BLOCK,
-	    .buffer_used = flash_buffer_used(f),
-	    .buffer_size = f->buffer_size,
-	    .n = {.hits = load_relaxed(&f->n.hits),
-		.reads = load_relaxed(&f->n.reads),
-		.read_bytes = load_relaxed(&f->n.read_bytes),
-		.read_us = load_relaxed(&f->n.read_us),
-		.written_bytes = load_relaxed(&f->n.written_bytes),
-		.rewritten_bytes = load_relaxed(&f->n.rewritten_bytes),
-		.read_errors = load_relaxed(&f->n.read_errors),
-		.checksum_errors = load_relaxed(&f->n.checksum_errors),
-		.write_errors = load_relaxed(&f->n.write_errors),
-		.timeouts = load_relaxed(&f->n.timeouts),
-		.unsent = load_relaxed(&f->n.unsent)},
-	    .store = store_flash_stats(f->store),
-	};
-	for (unsigned i = 0; i < FLASH_READ_BUCKETS; i++)
-		stats->reads_by_time[i] = load_relaxed(&f->reads_by_time[i]);
-}
-
-/* The cleaner keeps up to three zones free. */
-uint64_t
-flash_room(const struct flash *f, unsigned slot)
-{
-	uint64_t usable, live;
-
-	if (f == NULL || flash_is_unusable(f) || !flash_has_surplus(f->store, slot))
-		return 0;
-	usable = f->capacity / FLASH_ZONES * (FLASH_ZONES - 3);
-	live = store_flash_stats(f->store).bytes;
-	return usable > live ? usable - live : 0;
-}
-
-/* A pause lasts while the disk writes one buffer, and a turn a quarter of that. */
-bool
-flash_is_busy(const struct flash *f)
-{
-	uint64_t calm;
-
-	if (f == NULL || flash_buffer_used(f) <= f->buffer_size / 2 || flash_is_unusable(f))
-		return false;
-	calm = load_acquire(&f->calm);
-	return (load_relaxed(&f->written) - calm) % (f->buffer_size / 4 * 5) < f->buffer_size;
-}
+/* A restart or a peer can bring items above -I. */
+#define VALUE_MAX_LEAST ((uint64_t)8 << 20)
 
 /* ---------------------------------------------------------------- for a journal's load */
 
@@ -155,7 +27,7 @@ read_value(void *flash, const struct flash_place *place)
 
 	if (read == NULL)
 		return NULL;
-	read_now(f, read);
+	read_now(read);
 	if (read->result == READ_OK)
 		return memmove(read, read->value, place->size);
 	free(read);
@@ -172,11 +44,11 @@ flash_read_now(struct flash *f, const struct flash_place *place)
 static bool
 has_value(void *flash, const struct flash_place *place)
 {
-	const struct flash *f = flash;
+	const struct flash_file *f = ((struct flash *)flash)->by_number[place->file];
 	const uint64_t end = place->position + place->size;
 	char *value;
 
-	if (end > f->first || flash_has_overwritten(f, place))
+	if (end > f->first || file_has_overwritten(f, place))
 		return false;
 	if (end <= f->first_unsure)
 		return true;
@@ -185,67 +57,148 @@ has_value(void *flash, const struct flash_place *place)
 	return value != NULL;
 }
 
-/* ---------------------------------------------------------------- life */
+/* ---------------------------------------------------------------- opening */
 
 static void
-flash_free(struct flash *f)
+file_free(struct flash_file *f, bool is_refused)
+{
+	struct flash_read *next;
+
+	for (struct flash_read *read = TAILQ_FIRST(&f->cleaned.reads); read != NULL; read = next) {
+		next = TAILQ_NEXT(read, entry);
+		free(read);
+	}
+	writer_fini(f);
+	file_close(f, is_refused);
+	free(f->readers);
+	free(f->path);
+	free(f);
+}
+
+static void
+flash_free(struct flash *f, bool is_refused)
 {
 	for (unsigned i = 0; f->workers != NULL && i < f->options.workers; i++)
 		flash_worker_fini(&f->workers[i]);
-	if (f->buffer != NULL)
-		(void)munmap(f->buffer, f->buffer_size);
-	if (f->fd >= 0)
-		(void)close(f->fd);
+	for (unsigned i = 0; i < f->file_count; i++)
+		file_free(f->files[i], is_refused);
 	key_list_fini(&f->eager_keys);
 	free(f->workers);
-	free(f->readers);
 	free(f->known);
-	free(f->path);
 	free(f);
+}
+
+/* NULL if memory is out. */
+static struct flash_file *
+file_new(struct flash *flash, const struct flash_path *wanted)
+{
+	const uint64_t item_max = MAX(flash->options.item_max + STUB_TAIL_MAX, VALUE_MAX_LEAST);
+	struct flash_file *f = aligned_alloc(alignof(struct flash_file), sizeof(*f));
+
+	if (f == NULL)
+		return NULL;
+	*f = (struct flash_file){.flash = flash,
+	    .path = strndup(wanted->path.ptr, wanted->path.len),
+	    .fd = -1,
+	    .capacity = wanted->size / FLASH_BLOCK * FLASH_BLOCK - FLASH_BLOCK,
+	    .value_max = (uint32_t)MIN(MIN(item_max, STUB_VALUE_MAX), wanted->size / VALUE_PART),
+	    .readers = calloc(flash->reader_count, sizeof(*f->readers))};
+	lock_init(&f->lock, LOCK_FLASH_BUFFER);
+	read_mailbox_init(&f->cleaned);
+	if (f->path != NULL && f->readers != NULL)
+		return f;
+	file_free(f, true);
+	return NULL;
+}
+
+/* Frees F, which is refused for the reason ERROR. Returns whether the other files go on without it. */
+static bool
+leave_out(struct flash_file *f, const char *error)
+{
+	const struct flash_options *options = &f->flash->options;
+	const bool goes_on = options->is_ext_path && options->file_count > 1;
+
+	if (goes_on)
+		log_warn("one ext_path is ignored: %s", error);
+	file_free(f, true);
+	return goes_on;
+}
+
+/* No file is changed before all are open, because a new one needs a number that no other has. */
+static bool
+open_files(struct flash *f, char error[FLASH_ERROR_MAX])
+{
+	for (unsigned i = 0; i < f->options.file_count; i++) {
+		struct flash_file *file = file_new(f, &f->options.files[i]);
+
+		if (file == NULL)
+			return false;
+		if (file_open(file, error))
+			f->files[f->file_count++] = file;
+		else if (!leave_out(file, error))
+			return false;
+	}
+	for (unsigned i = 0; i < f->file_count;) {
+		struct flash_file *file = f->files[i];
+
+		if (file_allocate(file, error)) {
+			file->index = i++;
+			continue;
+		}
+		f->file_count--;
+		for (unsigned later = i; later < f->file_count; later++)
+			f->files[later] = f->files[later + 1];
+		if (!leave_out(file, error))
+			return false;
+	}
+	return f->file_count > 0;
 }
 
 static bool
 allocate(struct flash *f)
 {
-	const unsigned workers = f->options.workers;
-	void *buffer;
+	const uint64_t share = MAX(BUFFERS_MAX / f->file_count, BUFFER_LEAST);
+	const size_t workers_size = f->options.workers * sizeof(*f->workers);
 
-	f->buffer_size = MIN(BUFFER_MAX, f->options.size / BUFFER_PART / FLASH_BLOCK * FLASH_BLOCK);
-	buffer =
-	    mmap(NULL, f->buffer_size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-	f->buffer = buffer != MAP_FAILED ? buffer : NULL;
-	f->options.path = f->path = strdup(f->options.path);
-	f->reader_count = (workers + WORKERS_PER_READER - 1) / WORKERS_PER_READER;
-	f->readers = calloc(f->reader_count, sizeof(*f->readers));
-	if (f->buffer == NULL || f->path == NULL || f->readers == NULL || !known_places_init(f) ||
-	    (f->workers = aligned_alloc(
-		 _Alignof(struct flash_worker), workers * sizeof(*f->workers))) == NULL)
+	for (unsigned n = 0; n < FLASH_FILES_MAX; n++)
+		f->by_number[n] = f->files[0];
+	for (unsigned i = 0; i < f->file_count; i++) {
+		struct flash_file *file = f->files[i];
+		const uint64_t size = MIN(share, (file->capacity + FLASH_BLOCK) / VALUE_PART);
+
+		f->by_number[file->number] = file;
+		f->capacity += file->capacity;
+		if (!writer_init(file, size / FLASH_BLOCK * FLASH_BLOCK))
+			return false;
+	}
+	if ((f->workers = aligned_alloc(alignof(struct flash_worker), workers_size)) == NULL)
 		return false;
-	/* A write then pins few pages. */
-	(void)madvise(f->buffer, f->buffer_size, MADV_HUGEPAGE);
-	for (unsigned i = 0; i < workers; i++)
-		flash_worker_init(&f->workers[i], f, &f->readers[i / WORKERS_PER_READER]);
-	return true;
+	memset(f->workers, 0, workers_size);
+	for (unsigned i = 0; i < f->options.workers; i++)
+		if (!flash_worker_init(&f->workers[i], f, i / WORKERS_PER_READER))
+			return false;
+	return known_places_init(f);
 }
 
 struct flash *
 flash_open(const struct flash_options *options, char error[FLASH_ERROR_MAX])
 {
-	struct flash *f = aligned_alloc(_Alignof(struct flash), sizeof(*f));
+	struct flash *f = aligned_alloc(alignof(struct flash), sizeof(*f));
 
+	ASSERT(options->file_count > 0 && options->file_count <= FLASH_FILES_MAX);
 	(void)snprintf(error, FLASH_ERROR_MAX, "out of memory");
 	if (f == NULL)
 		return NULL;
-	*f = (struct flash){.options = *options, .fd = -1};
-	lock_init(&f->lock, LOCK_FLASH_BUFFER);
+	*f = (struct flash){.options = *options,
+	    .reader_count = (options->workers + WORKERS_PER_READER - 1) / WORKERS_PER_READER};
 	lock_init(&f->eager_lock, LOCK_FLASH_MAIL);
-	read_mailbox_init(&f->cleaned);
-	if (!allocate(f) || !file_open(f, error)) {
-		flash_free(f);
-		return NULL;
+	if (open_files(f, error)) {
+		if (allocate(f))
+			return f;
+		(void)snprintf(error, FLASH_ERROR_MAX, "out of memory");
 	}
-	f->head = f->written = f->synced = f->calm = f->first;
-	return f;
+	flash_free(f, true);
+	return NULL;
 }
 
 /* Without threads, a move waits for the disk. */
@@ -258,36 +211,48 @@ is_busy(void *flash)
 }
 
 static uint64_t
-attach_file(struct flash *f, struct store *st)
+attach_files(struct flash *f, struct store *st)
 {
-	const struct store_flash file = {.put = places_put,
+	struct store_flash owner = {.put = places_put,
 	    .is_busy = is_busy,
 	    .has = has_value,
 	    .read = read_value,
 	    .context = f,
-	    .id = f->id,
 	    .value_min = f->options.is_eager ? 1 : f->options.value_min,
-	    .value_max = (uint32_t)MIN(STUB_VALUE_MAX, f->options.size / VALUE_PART)};
+	    .item_min = f->options.is_eager ? 0 : f->options.item_min};
+	uint64_t ids[FLASH_FILES_MAX] = {0};
 
 	f->store = st;
 	if (f->options.is_eager)
 		store_observe(st, eager_observe, f);
-	if (f->why_is_new != NULL)
-		log_notice("flash: %s starts empty, because %s", f->options.path, f->why_is_new);
-	return store_flash_attach(st, &file);
+	for (unsigned i = 0; i < f->file_count; i++) {
+		const struct flash_file *file = f->files[i];
+
+		ids[file->number] = file->id;
+		owner.value_max = MAX(owner.value_max, file->value_max);
+		if (f->options.is_ext_path)
+			log_notice("ext_path: using %s as with --flash; --flash=off prevents that",
+			    file->path);
+		if (file->why_is_new != NULL)
+			log_notice(
+			    "flash: %s starts empty, because %s", file->path, file->why_is_new);
+	}
+	return store_flash_attach(st, &owner, ids);
 }
 
 void
 flash_attach(struct flash *f, struct store *st)
 {
-	const uint64_t lost = f != NULL ? attach_file(f, st) : store_flash_attach(st, NULL);
+	const uint64_t lost = f != NULL ? attach_files(f, st) : store_flash_attach(st, NULL, NULL);
 
 	if (lost > 0)
 		losses_add(LOSS_FLASH_FILE, lost);
 }
 
+/* ---------------------------------------------------------------- threads */
+
 static int
-start_thread(struct flash *f, struct flash_thread *t, void *(*run)(void *), const char *name)
+start_thread(struct flash_file *f, struct flash_thread *t, void *(*run)(void *), const char *name)
 {
 	const int error = pthread_create(&t->id, NULL, run, f);
 
@@ -296,80 +261,104 @@ start_thread(struct flash *f, struct flash_thread *t, void *(*run)(void *), cons
 	return -error;
 }
 
+static int
+start_threads(struct flash_file *f)
+{
+	int error = start_thread(f, &f->writer, flash_writer_main, "flash write");
+
+	for (unsigned i = 0; error == 0 && i < f->flash->reader_count; i++)
+		error = reader_start(&f->readers[i], f);
+	if (error == 0 && f->flash->options.syncs)
+		error = start_thread(f, &f->syncer, flash_syncer_main, "flash sync");
+	return error == 0 ? start_thread(f, &f->cleaner, cleaner_main, "flash clean") : error;
+}
+
 int
 flash_start(struct flash *f, struct server *server)
 {
 	static const struct flash_hooks hooks = {values_turn_end, flash_move_eagerly};
-	int error;
+	int error = 0;
 
 	ASSERT(f == server->flash && f->store == server->store && !f->has_threads);
 	f->has_threads = true;
 	server->flash_hooks = &hooks;
-	error = start_thread(f, &f->writer, flash_writer_main, "flash write");
-	for (unsigned i = 0; error == 0 && i < f->reader_count; i++)
-		error = reader_start(&f->readers[i], f);
-	if (error == 0 && f->options.syncs)
-		error = start_thread(f, &f->syncer, flash_syncer_main, "flash sync");
-	if (error == 0)
-		error = start_thread(f, &f->cleaner, cleaner_main, "flash clean");
+	for (unsigned i = 0; error == 0 && i < f->file_count; i++)
+		error = start_threads(f->files[i]);
 	if (error != 0)
 		flash_stop(f);
 	return error;
 }
 
 static void
-join(struct flash *f, struct flash_thread *t, const struct timespec *deadline)
+join(struct flash_file *f, struct flash_thread *t, const struct timespec *deadline)
 {
 	if (t->is_started && pthread_timedjoin_np(t->id, NULL, deadline) != 0)
 		f->is_abandoned = true;
 	t->is_started = false;
 }
 
+static void
+join_threads(struct flash_file *f, const struct timespec *deadline)
+{
+	for (struct flash_reader *r = f->readers; r < f->readers + f->flash->reader_count; r++) {
+		if (!r->thread.is_started)
+			continue;
+		join(f, &r->thread, deadline);
+		if (!f->is_abandoned)
+			(void)close(r->wake_fd);
+	}
+	join(f, &f->syncer, deadline);
+	join(f, &f->writer, deadline);
+}
+
+/* All threads are told first, because a hung disk uses up the time. */
 void
 flash_stop(struct flash *f)
 {
 	const struct timespec deadline = {.tv_sec = (time_t)(realtime_ms() / 1000) + JOIN_SECONDS};
 
 	store_release(&f->is_stopping, true);
-	bell_ring(&f->writer_bell);
-	bell_ring(&f->syncer_bell);
-	bell_ring(&f->cleaned.bell);
-	/* The cleaner uses the store, and never waits for the disk once it stops. */
-	if (f->cleaner.is_started)
-		ASSERT(pthread_join(f->cleaner.id, NULL) == 0);
-	store_release(&f->readers_stop, true);
-	for (struct flash_reader *r = f->readers; r < f->readers + f->reader_count; r++) {
-		if (!r->thread.is_started)
-			continue;
-		reader_wake(r);
-		join(f, &r->thread, &deadline);
-		if (!f->is_abandoned)
-			(void)close(r->wake_fd);
+	for (unsigned i = 0; i < f->file_count; i++) {
+		struct flash_file *file = f->files[i];
+
+		bell_ring(&file->writer_bell);
+		bell_ring(&file->syncer_bell);
+		bell_ring(&file->cleaned.bell);
+		/* The cleaner uses the store, and never waits for the disk once it stops. */
+		if (file->cleaner.is_started)
+			ASSERT(pthread_join(file->cleaner.id, NULL) == 0);
 	}
-	join(f, &f->syncer, &deadline);
-	join(f, &f->writer, &deadline);
+	store_release(&f->readers_stop, true);
+	for (unsigned i = 0; i < f->file_count; i++)
+		for (unsigned n = 0; n < f->reader_count; n++)
+			if (f->files[i]->readers[n].thread.is_started)
+				reader_wake(&f->files[i]->readers[n]);
+	for (unsigned i = 0; i < f->file_count; i++)
+		join_threads(f->files[i], &deadline);
 }
 
 void
 flash_close(struct flash **flash)
 {
 	struct flash *f = *flash;
-	struct flash_read *next;
+	bool is_abandoned = false;
 
 	if (f == NULL)
 		return;
-	/* Its threads may still use all of it. */
-	if (f->is_abandoned) {
-		log_warn("flash: stopping without a sync of %s, because its disk does not answer",
-		    f->options.path);
+	for (unsigned i = 0; i < f->file_count; i++) {
+		struct flash_file *file = f->files[i];
+
+		if (file->is_abandoned)
+			log_warn(
+			    "flash: stopping without a sync of %s, because its disk does not answer",
+			    file->path);
+		else if (f->store != NULL)
+			flash_writer_finish(file);
+		is_abandoned |= file->is_abandoned;
+	}
+	/* The threads of that file may still use all of it. */
+	if (is_abandoned)
 		return;
-	}
-	if (f->store != NULL)
-		flash_writer_finish(f);
-	for (struct flash_read *read = TAILQ_FIRST(&f->cleaned.reads); read != NULL; read = next) {
-		next = TAILQ_NEXT(read, entry);
-		free(read);
-	}
-	flash_free(f);
+	flash_free(f, false);
 	*flash = NULL;
 }

@@ -1,6 +1,6 @@
-/* server/flash/flash.h: the file of --flash, which takes the values that the store moves out.
+/* server/flash/flash.h: the files of --flash, which take the values that the store moves out.
  *
- * The file is a ring of bare values. A *position* counts all bytes that were ever written to it. Only a
+ * Each file is a ring of bare values. A *position* counts all bytes that were ever written to it. Only a
  * linked stub (slab/flash/stubs.h) makes bytes reachable, and its checksum decides whether they count.
  * So a fault of the disk causes misses, and never a wrong value. Only this module's threads wait for
  * the disk. loads.h is the interface for workers.
@@ -17,24 +17,30 @@
 struct flash;
 struct server;
 
+struct flash_path {
+	struct slice path;
+	uint64_t size; /* bytes */
+};
+
 struct flash_options {
-	const char *path;
-	uint64_t size;         /* bytes of the file */
-	uint32_t value_min;    /* bytes */
-	uint64_t write_rate;   /* bytes per second; 0 = no limit */
-	uint64_t memory_limit; /* of the store */
+	struct flash_path files[FLASH_FILES_MAX];
+	unsigned file_count;
+	uint32_t value_min, item_min; /* as in struct store_flash */
+	uint64_t item_max;            /* -I */
+	uint64_t write_rate;          /* bytes per second and file; 0 = no limit */
+	uint64_t memory_limit;        /* of the store */
 	uint32_t workers;
-	uint32_t timeout_ms; /* of a read */
-	bool overwrites;     /* any regular file, not only one with our header */
+	uint32_t timeout_ms; /* a disk that ends no read for so long is hung */
+	bool is_ext_path;    /* any regular file is overwritten, and refused files are left out */
 	bool syncs;          /* once a second, for a journal */
 	bool is_eager;       /* for tests: every string moves out after each command */
 };
 
-/* Opens or creates the file, locks it, and allocates its space. Returns NULL with the reason in ERROR.
+/* Opens or creates the files, locks them, and allocates their space. Returns NULL with the reason in ERROR.
  * A file that is refused is left as it was. */
 struct flash *flash_open(const struct flash_options *options, char error[FLASH_ERROR_MAX]);
 
-/* Gives ST the file, or none if F is NULL, and reports the stubs that ST loses by that. Until
+/* Gives ST the files, or none if F is NULL, and reports the stubs that ST loses by that. Until
  * flash_start, the thread that moves a value out writes it too. That thread has joined ST. */
 void flash_attach(struct flash *f, struct store *st);
 
@@ -67,9 +73,16 @@ struct flash_counters {
 /* Reads are counted by their duration, up to 100 µs, 1 ms, 10 ms, 100 ms and beyond. */
 #define FLASH_READ_BUCKETS 5u
 
+struct flash_file_stats {
+	const char *path;
+	enum flash_state state;
+	uint64_t size, live_bytes;
+};
+
 /* server/stats/tbl/stats_flash.h explains the fields. */
 struct flash_stats {
-	enum flash_state state;
+	enum flash_state state; /* the worst of all files */
+	unsigned files;
 	int last_error; /* an errno, or 0 */
 	uint64_t size, buffer_used, buffer_size;
 	struct flash_counters n;
@@ -80,12 +93,19 @@ struct flash_stats {
 enum flash_state flash_state(const struct flash *f);
 void flash_stats(const struct flash *f, struct flash_stats *stats);
 
+/* INDEX is below flash_stats.files. */
+struct flash_file_stats flash_file_stats(const struct flash *f, unsigned index);
+
 /* The bytes of values that the pool in SLOT can move out before it evicts, if its memory is full. F may
  * be NULL. */
 uint64_t flash_room(const struct flash *f, unsigned slot);
 
-/* Whether a bulk load should pause, because the disk is working off the write buffer. If other writers
- * keep the buffer full, the bulk load still gets its turns. F may be NULL. */
+/* Whether a bulk load should pause, because all disks are working off their buffers. If other writers
+ * keep the buffers full, the bulk load still gets its turns. F may be NULL. */
 bool flash_is_busy(const struct flash *f);
+
+/* Whether a value of SIZE bytes should wait before it enters the memory. A buffer absorbs a burst of
+ * small values, but not of large ones. No value waits for a hung disk, or for --flash-write-rate. */
+bool flash_delays_value(const struct flash *f, size_t size);
 
 #endif

@@ -2,14 +2,28 @@
  *
  * The keys are locked, so a value that has come stays. A wait is always in line for one load: that of
  * its first key with a stub. Further keys are loaded ahead as far as the budget allows.
+ * Beyond the budget, loads begin in the order in which commands have asked for them.
  */
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "base/monotonic.h"
 #include "server/flash/impl.h"
 
 /* Keys without a stub that one look ahead passes. */
 #define AHEAD_MAX 1024u
+
+/* A wait for a disk that advances ends after so many of its timeouts. */
+#define WAIT_TIMEOUTS 20u
+
+/* A value that finds no memory is read again so often, however long a read takes. */
+#define RETRIES_LEAST 3u
+
+static uint64_t
+wait_max_ms(const struct flash *flash)
+{
+	return (uint64_t)flash->options.timeout_ms * WAIT_TIMEOUTS;
+}
 
 static bool
 find_stub(
@@ -18,13 +32,22 @@ find_stub(
 	return store_find_stub(fw->flash->store, claim->locks[i].note.hash, stub);
 }
 
-/* The load of STUB, which may be new. NULL if none can begin now. */
+/* The load of STUB, which may be new. NULL if none can begin now. FIRST is the queued wait that asks, or
+ * NULL. */
 static struct flash_value *
-load_of(struct flash_worker *fw, const struct stub *stub)
+load_of(struct flash_worker *fw, const struct stub *stub, const struct flash_wait *first)
 {
+	const struct flash_queue *q = queue_of(fw, &stub->place);
 	struct flash_value *v = value_find(fw, stub, false);
 
-	return v != NULL || !value_fits(fw, stub, false, 1) ? v : value_begin(fw, stub, false);
+	if (q->is_hung)
+		return NULL;
+	if (v != NULL)
+		return v;
+	if (TAILQ_FIRST(&q->queued) != first || !value_fits(fw, stub, false, 1) ||
+	    flash_delays_value(fw->flash, stub->place.size))
+		return NULL;
+	return value_begin(fw, stub, false);
 }
 
 bool
@@ -32,13 +55,23 @@ flash_load_ahead(struct worker *w, const struct store_key *key)
 {
 	struct stub stub;
 
-	if (w->flash->is_hung)
-		return false;
 	/* A command for a replica's key is likely to be forwarded. */
 	if (!store_has_stub(w->store, key) || !store_find_stub(w->store, key->hash, &stub) ||
 	    stub.is_copy)
 		return true;
-	return load_of(w->flash, &stub) != NULL;
+	return load_of(w->flash, &stub, NULL) != NULL;
+}
+
+/* A claim may wait for the loads of another one, and then for its own. */
+uint64_t
+flash_extra_lock_ms(const struct worker *w)
+{
+	const struct flash *flash = w->server->flash;
+
+	if (flash == NULL ||
+	    monotonic_ms() > load_relaxed(&flash->slow_load_ms) + flash->options.timeout_ms)
+		return 0;
+	return 2 * wait_max_ms(flash);
 }
 
 bool
@@ -61,35 +94,19 @@ look_ahead(struct flash_worker *fw, struct flash_wait *wait)
 	struct stub stub;
 
 	for (wait->asked = MAX(wait->asked, wait->next + 1); wait->asked < end; wait->asked++)
-		if (find_stub(fw, wait->claim, wait->asked, &stub) && load_of(fw, &stub) == NULL)
+		if (find_stub(fw, wait->claim, wait->asked, &stub) &&
+		    load_of(fw, &stub, NULL) == NULL)
 			return;
 }
 
 static void
-enter_line(struct flash_worker *fw, struct flash_wait *wait, struct flash_waits *line)
-{
-	wait->line = line;
-	wait->since = fw->clock_ms;
-	TAILQ_INSERT_TAIL(line, wait, in_line);
-	TAILQ_INSERT_TAIL(&fw->waits, wait, by_age);
-}
-
-static void
-leave_line(struct flash_worker *fw, struct flash_wait *wait)
+leave_line(struct flash_wait *wait)
 {
 	TAILQ_REMOVE(wait->line, wait, in_line);
-	TAILQ_REMOVE(&fw->waits, wait, by_age);
 	wait->line = NULL;
 }
 
-static void
-time_out(struct flash_worker *fw, struct flash_wait *wait)
-{
-	(void)add_relaxed(&fw->flash->n.timeouts, 1);
-	wait->claim->lacks_values = true;
-}
-
-/* True if WAIT is over. Otherwise it is in a line. */
+/* True if WAIT is over. Otherwise it is in a line. It still gets the values that other disks have. */
 static bool
 advance(struct flash_worker *fw, struct flash_wait *wait)
 {
@@ -97,24 +114,37 @@ advance(struct flash_worker *fw, struct flash_wait *wait)
 	struct stub stub;
 
 	ASSERT(wait->line == NULL && wait->next <= wait->claim->count);
-	while (wait->next < wait->claim->count && !find_stub(fw, wait->claim, wait->next, &stub))
-		wait->next++;
+	for (; wait->next < wait->claim->count; wait->next++) {
+		if (!find_stub(fw, wait->claim, wait->next, &stub))
+			continue;
+		wait->queue = queue_of(fw, &stub.place);
+		if (!wait->queue->is_hung)
+			break;
+		wait->claim->lacks_values = true;
+	}
 	if (wait->next == wait->claim->count)
 		return true;
-	if (fw->is_hung) {
-		time_out(fw, wait);
-		return true;
-	}
-	v = load_of(fw, &stub);
-	enter_line(fw, wait, v != NULL ? &v->waits : &fw->queued);
+	v = load_of(fw, &stub, NULL);
+	wait->line = v != NULL ? &v->waits : &wait->queue->queued;
+	TAILQ_INSERT_TAIL(wait->line, wait, in_line);
 	if (v != NULL)
 		look_ahead(fw, wait);
 	return false;
 }
 
 static void
-end_wait(struct flash_wait *wait)
+count_timeout(struct flash_worker *fw, const struct flash_wait *wait)
 {
+	if (wait->claim->lacks_values)
+		(void)add_relaxed(&fw->flash->n.timeouts, 1);
+}
+
+/* DONE only queues a grant, so it ends no other wait. */
+static void
+end_wait(struct flash_worker *fw, struct flash_wait *wait)
+{
+	TAILQ_REMOVE(&fw->waits, wait, by_age);
+	count_timeout(fw, wait);
 	wait->claim = NULL;
 	wait->done(wait);
 }
@@ -122,19 +152,24 @@ end_wait(struct flash_wait *wait)
 static void
 resume(struct flash_worker *fw, struct flash_wait *wait)
 {
-	leave_line(fw, wait);
+	leave_line(wait);
 	if (advance(fw, wait))
-		end_wait(wait);
+		end_wait(fw, wait);
 }
 
 bool
 flash_wait_begin(struct worker *w, struct flash_wait *wait, struct store_claim *claim)
 {
+	struct flash_worker *fw = w->flash;
+
 	ASSERT(worker_is_own(w) && wait->claim == NULL);
-	*wait = (struct flash_wait){.done = wait->done, .claim = claim};
+	*wait = (struct flash_wait){.done = wait->done, .claim = claim, .since = fw->clock_ms};
 	claim->lacks_values = false;
-	if (!advance(w->flash, wait))
+	if (!advance(fw, wait)) {
+		TAILQ_INSERT_TAIL(&fw->waits, wait, by_age);
 		return false;
+	}
+	count_timeout(fw, wait);
 	wait->claim = NULL;
 	return true;
 }
@@ -142,8 +177,10 @@ flash_wait_begin(struct worker *w, struct flash_wait *wait, struct store_claim *
 void
 flash_wait_cancel(struct worker *w, struct flash_wait *wait)
 {
-	if (wait->claim != NULL)
-		leave_line(w->flash, wait);
+	if (wait->claim == NULL)
+		return;
+	leave_line(wait);
+	TAILQ_REMOVE(&w->flash->waits, wait, by_age);
 	wait->claim = NULL;
 }
 
@@ -152,18 +189,19 @@ flash_wait_cancel(struct worker *w, struct flash_wait *wait)
 static void
 give_up(struct flash_worker *fw, struct flash_wait *wait)
 {
-	leave_line(fw, wait);
-	time_out(fw, wait);
-	end_wait(wait);
+	leave_line(wait);
+	wait->claim->lacks_values = true;
+	end_wait(fw, wait);
 }
 
 /* Other commands will release their values. A wait that has some of its own could block them. */
 static bool
 may_retry(const struct flash_worker *fw, struct flash_wait *wait)
 {
-	if (wait->retries_until == 0)
+	if (wait->retries++ == 0)
 		wait->retries_until = fw->clock_ms + fw->flash->options.timeout_ms;
-	return wait->next == 0 && fw->clock_ms < wait->retries_until;
+	return wait->next == 0 &&
+	    (wait->retries <= RETRIES_LEAST || fw->clock_ms < wait->retries_until);
 }
 
 void
@@ -193,27 +231,39 @@ load_end(struct flash_worker *fw, struct flash_value *v)
 	free(v);
 }
 
-/* The first wait keeps its place and its age until its load can begin. */
-void
-loads_resume(struct flash_worker *fw)
+/* The first wait keeps its place until its load can begin. The cleaner may have moved its value to
+ * another file. */
+static void
+resume_queue(struct flash_worker *fw, struct flash_queue *q)
 {
 	struct flash_wait *wait;
 	struct stub stub;
 
-	while ((wait = TAILQ_FIRST(&fw->queued)) != NULL) {
-		if (!fw->is_hung && find_stub(fw, wait->claim, wait->next, &stub) &&
-		    load_of(fw, &stub) == NULL)
+	while ((wait = TAILQ_FIRST(&q->queued)) != NULL) {
+		if (!q->is_hung && find_stub(fw, wait->claim, wait->next, &stub) &&
+		    queue_of(fw, &stub.place) == q && load_of(fw, &stub, wait) == NULL)
 			return;
 		resume(fw, wait);
 	}
 }
 
 void
+loads_resume(struct flash_worker *fw)
+{
+	FOR_EACH_QUEUE(q, fw)
+		resume_queue(fw, q);
+}
+
+void
 loads_expire(struct flash_worker *fw, uint64_t now)
 {
-	struct flash_wait *wait;
-
-	while ((wait = TAILQ_FIRST(&fw->waits)) != NULL &&
-	    now >= wait->since + fw->flash->options.timeout_ms)
-		give_up(fw, wait);
+	if (!TAILQ_EMPTY(&fw->waits))
+		store_relaxed(&fw->flash->slow_load_ms, monotonic_ms());
+	for (struct flash_wait *wait = TAILQ_FIRST(&fw->waits), *next; wait != NULL; wait = next) {
+		next = TAILQ_NEXT(wait, by_age);
+		if (now >= wait->since + wait_max_ms(fw->flash))
+			give_up(fw, wait);
+		else if (wait->queue->is_hung)
+			resume(fw, wait);
+	}
 }

@@ -25,7 +25,8 @@ void flash_move_eagerly(struct worker *w);
 
 /* ---------------------------------------------------------------- loads */
 
-/* Waits until no key of a granted claim has a stub. */
+/* Waits until no key of a granted claim has a stub. It times out if the disk is hung, or after twenty
+ * times flash_options.timeout_ms. */
 struct flash_wait {
 	/* Called between commands. After a timeout, or if memory has no room for a value, the
 	 * claim has LACKS_VALUES. */
@@ -35,13 +36,18 @@ struct flash_wait {
 	struct store_claim *claim; /* NULL: it does not wait */
 	size_t next, asked;        /* the keys before these have their values; are being loaded */
 	uint64_t since, retries_until; /* as flash_worker.clock_ms */
-	struct flash_waits *line;      /* in which it waits */
+	unsigned retries;
+	struct flash_queue *queue; /* of the value for which it waits */
+	struct flash_waits *line;  /* in which it waits */
 	TAILQ_ENTRY(flash_wait) in_line, by_age;
 };
 
 /* True if there is nothing to wait for. Otherwise DONE, which the caller has set, is called later. */
 bool flash_wait_begin(struct worker *w, struct flash_wait *wait, struct store_claim *claim);
 void flash_wait_cancel(struct worker *w, struct flash_wait *wait);
+
+/* How much longer than usual a claim may need, because loads are slow at present. W may lack flash. */
+uint64_t flash_extra_lock_ms(const struct worker *w);
 
 /* Whether a key of CLAIM has a stub. */
 bool flash_claim_has_stub(struct worker *w, const struct store_claim *claim);

@@ -15,9 +15,9 @@
 #define AHEAD_PARTS 2u
 
 static bool
-has_given_up(const struct flash_worker *fw)
+has_given_up(const struct flash_worker *fw, const struct flash_queue *q)
 {
-	return fw->is_hung && fw->clock_ms > fw->hung_ms + STALL_MS;
+	return q->is_hung && fw->clock_ms > q->hung_ms + STALL_MS;
 }
 
 static bool
@@ -25,7 +25,7 @@ begin_within(struct flash_worker *fw, const struct stub *stub, unsigned parts)
 {
 	if (value_find(fw, stub, true) != NULL)
 		return true;
-	return !fw->is_hung && value_fits(fw, stub, true, parts) &&
+	return !queue_of(fw, &stub->place)->is_hung && value_fits(fw, stub, true, parts) &&
 	    value_begin(fw, stub, true) != NULL;
 }
 
@@ -35,12 +35,13 @@ enum flash_peek
 flash_peek(const struct stub *stub, struct flash_value **value)
 {
 	struct flash_worker *fw = worker_running->flash;
+	const struct flash_queue *q = queue_of(fw, &stub->place);
 	struct flash_value *v = value_find(fw, stub, true);
 
 	*value = NULL;
 	if (v == NULL || !v->has_ended) {
-		if (fw->is_hung)
-			return has_given_up(fw) ? PEEK_HUNG : PEEK_STALLED;
+		if (q->is_hung)
+			return has_given_up(fw, q) ? PEEK_HUNG : PEEK_STALLED;
 		if (v == NULL)
 			(void)value_begin(fw, stub, true);
 		return PEEK_PENDING;
@@ -67,11 +68,15 @@ flash_is_peeking(void)
 	const struct flash_worker *fw = worker_running->flash;
 	const struct flash_value *v;
 
-	if (fw->is_hung)
-		return !has_given_up(fw);
-	TAILQ_FOREACH(v, &fw->reading, by_age)
-		if (v->is_peek)
+	FOR_EACH_QUEUE(q, fw) {
+		if (has_given_up(fw, q))
+			continue;
+		if (q->is_hung)
 			return true;
+		TAILQ_FOREACH(v, &q->reading, by_age)
+			if (v->is_peek)
+				return true;
+	}
 	return false;
 }
 
@@ -83,7 +88,7 @@ flash_peek_is_pending(const struct stub *stub)
 
 	if (v == NULL)
 		(void)begin_within(fw, stub, 1);
-	return (v == NULL || !v->has_ended) && !fw->is_hung;
+	return (v == NULL || !v->has_ended) && !queue_of(fw, &stub->place)->is_hung;
 }
 
 void

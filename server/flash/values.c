@@ -6,7 +6,7 @@
 
 /* Loads and peeks each have this budget. Loaded values must also stay in memory until they are used. */
 #define VALUES_MAX  128u
-#define BYTES_MAX   ((uint64_t)32 << 20) /* for all workers together */
+#define BYTES_MAX   ((uint64_t)32 << 20) /* for all workers and files together */
 #define MEMORY_PART 32u
 
 #define ALARMS_PER_TIMEOUT 8u
@@ -15,9 +15,9 @@
 /* ---------------------------------------------------------------- the table */
 
 static struct value_budget *
-budget_of(struct flash_worker *fw, const struct flash_value *v)
+budget_of(const struct flash_value *v)
 {
-	return v->is_peek ? &fw->peeks : &fw->loads;
+	return v->is_peek ? &v->queue->peeks : &v->queue->loads;
 }
 
 struct flash_value *
@@ -38,7 +38,8 @@ value_find(struct flash_worker *fw, const struct stub *stub, bool is_peek)
 bool
 value_fits(const struct flash_worker *fw, const struct stub *stub, bool is_peek, unsigned parts)
 {
-	const struct value_budget *budget = is_peek ? &fw->peeks : &fw->loads;
+	const struct flash_queue *q = queue_of(fw, &stub->place);
+	const struct value_budget *budget = is_peek ? &q->peeks : &q->loads;
 
 	if (budget->count == 0)
 		return true;
@@ -50,29 +51,33 @@ struct flash_value *
 value_begin(struct flash_worker *fw, const struct stub *stub, bool is_peek)
 {
 	struct flash_value *v = (struct flash_value *)read_new(fw->flash, stub, sizeof(*v));
+	struct flash_queue *q = queue_of(fw, &stub->place);
 
-	ASSERT(worker_is_own(fw->worker) && !fw->is_hung);
+	ASSERT(worker_is_own(fw->worker) && !q->is_hung);
 	if (v == NULL)
 		return NULL;
 	v->read.mailbox = &fw->mailbox;
+	v->queue = q;
 	v->is_peek = is_peek;
 	v->since = fw->clock_ms;
 	TAILQ_INIT(&v->waits);
 	LIST_INSERT_HEAD(&fw->buckets[(stub->hash >> 32) % VALUE_BUCKETS], v, in_bucket);
-	TAILQ_INSERT_TAIL(&fw->reading, v, by_age);
-	TAILQ_INSERT_TAIL(&fw->outbox, &v->read, entry);
-	budget_of(fw, v)->count++;
-	budget_of(fw, v)->bytes += stub->place.size;
+	TAILQ_INSERT_TAIL(&q->reading, v, by_age);
+	TAILQ_INSERT_TAIL(&q->outbox, &v->read, entry);
+	fw->value_count++;
+	budget_of(v)->count++;
+	budget_of(v)->bytes += stub->place.size;
 	return v;
 }
 
 void
 value_remove(struct flash_worker *fw, struct flash_value *v)
 {
-	ASSERT(v->has_ended && budget_of(fw, v)->count > 0);
+	ASSERT(v->has_ended && budget_of(v)->count > 0);
 	LIST_REMOVE(v, in_bucket);
-	budget_of(fw, v)->count--;
-	budget_of(fw, v)->bytes -= v->read.stub.place.size;
+	fw->value_count--;
+	budget_of(v)->count--;
+	budget_of(v)->bytes -= v->read.stub.place.size;
 }
 
 /* ---------------------------------------------------------------- time */
@@ -83,28 +88,35 @@ tick_ms(const struct flash_worker *fw)
 	return MIN(fw->flash->options.timeout_ms / ALARMS_PER_TIMEOUT + 1, TICK_MAX_MS);
 }
 
+/* The time in a queue does not count: a disk is hung only if it ends no read at all, for any thread. */
 static void
-set_hung(struct flash_worker *fw, bool is_hung)
+judge_disk(const struct flash_worker *fw, struct flash_queue *q)
 {
-	if (is_hung == fw->is_hung)
+	const struct flash_value *oldest = TAILQ_FIRST(&q->reading);
+	const uint64_t progress = load_relaxed(&q->file->progress);
+	bool is_hung;
+
+	if (progress != q->progress)
+		q->progress_ms = fw->clock_ms;
+	q->progress = progress;
+	is_hung = oldest != NULL &&
+	    fw->clock_ms >= MAX(oldest->since, q->progress_ms) + fw->flash->options.timeout_ms;
+	if (is_hung == q->is_hung)
 		return;
-	(void)add_relaxed(&fw->flash->hung_workers, is_hung ? 1 : UINT32_MAX);
-	fw->is_hung = is_hung;
-	fw->hung_ms = fw->clock_ms;
+	(void)add_relaxed(&q->file->hung_queues, is_hung ? 1 : UINT32_MAX);
+	q->is_hung = is_hung;
+	q->hung_ms = fw->clock_ms;
 }
 
-/* One slow read among others that end does not make the disk hung. */
 static void
 on_alarm(struct alarm *alarm)
 {
 	struct flash_worker *fw = (void *)((char *)alarm - offsetof(struct flash_worker, alarm));
-	const struct flash_value *oldest = TAILQ_FIRST(&fw->reading);
 	const uint64_t now = fw->clock_ms += tick_ms(fw);
 
 	fw->has_alarm = false;
-	set_hung(fw,
-	    oldest != NULL &&
-		now >= MAX(oldest->since, fw->progress_ms) + fw->flash->options.timeout_ms);
+	FOR_EACH_QUEUE(q, fw)
+		judge_disk(fw, q);
 	loads_resume(fw);
 	loads_expire(fw, now);
 	peeks_expire(fw, now);
@@ -116,11 +128,12 @@ values_turn_end(struct worker *w)
 {
 	struct flash_worker *fw = w->flash;
 
-	if (!TAILQ_EMPTY(&fw->outbox))
-		reader_submit(fw->reader, &fw->outbox);
-	if (!fw->has_alarm &&
-	    (fw->loads.count + fw->peeks.count > 0 || !TAILQ_EMPTY(&fw->waits) ||
-		!LIST_EMPTY(&fw->listeners))) {
+	if (fw->value_count == 0 && TAILQ_EMPTY(&fw->waits) && LIST_EMPTY(&fw->listeners))
+		return;
+	FOR_EACH_QUEUE(q, fw)
+		if (!TAILQ_EMPTY(&q->outbox))
+			reader_submit(q->reader, &q->outbox);
+	if (!fw->has_alarm) {
 		fw->has_alarm = true;
 		alarm_set(w, &fw->alarm, worker_clock_ms(w) + tick_ms(fw));
 	}
@@ -135,23 +148,23 @@ flash_woken(struct worker *w)
 	bool has_peeks = false;
 
 	ASSERT(worker_is_own(w));
-	if (TAILQ_EMPTY(&fw->reading))
+	if (fw->value_count == 0)
 		return;
 	read_mailbox_take(&fw->mailbox, &reads);
 	if (TAILQ_EMPTY(&reads))
 		return;
-	fw->progress_ms = fw->clock_ms;
-	set_hung(fw, false);
 	while ((read = TAILQ_FIRST(&reads)) != NULL) {
 		struct flash_value *v = (struct flash_value *)read;
 
 		TAILQ_REMOVE(&reads, read, entry);
-		TAILQ_REMOVE(&fw->reading, v, by_age);
+		TAILQ_REMOVE(&v->queue->reading, v, by_age);
+		if (v->queue->is_hung)
+			judge_disk(fw, v->queue);
 		v->has_ended = true;
-		v->since = fw->progress_ms;
+		v->since = fw->clock_ms;
 		has_peeks |= v->is_peek;
 		if (read->result != READ_OK)
-			read_evict(fw->flash, read);
+			read_evict(read);
 		(v->is_peek ? peek_end : load_end)(fw, v);
 	}
 	loads_resume(fw);
@@ -161,21 +174,31 @@ flash_woken(struct worker *w)
 
 /* ---------------------------------------------------------------- life */
 
-void
-flash_worker_init(struct flash_worker *fw, struct flash *f, struct flash_reader *reader)
+/* The first reader of a file gets all its large values. */
+bool
+flash_worker_init(struct flash_worker *fw, struct flash *flash, unsigned reader)
 {
-	const uint64_t bytes = MIN(BYTES_MAX, f->options.memory_limit / MEMORY_PART);
+	const uint64_t bytes = MIN(BYTES_MAX, flash->options.memory_limit / MEMORY_PART);
 
-	*fw = (struct flash_worker){.flash = f,
-	    .reader = reader,
-	    .bytes_max = (size_t)(bytes / f->options.workers),
-	    .alarm.ring = on_alarm};
-	TAILQ_INIT(&fw->outbox);
-	TAILQ_INIT(&fw->reading);
+	if ((fw->queues = calloc(2 * (size_t)flash->file_count, sizeof(*fw->queues))) == NULL)
+		return false;
+	fw->queue_count = 2 * flash->file_count;
+	fw->flash = flash;
+	fw->bytes_max = (size_t)(bytes / flash->options.workers / flash->file_count);
+	fw->alarm.ring = on_alarm;
+	for (unsigned i = 0; i < fw->queue_count; i++) {
+		struct flash_queue *q = &fw->queues[i];
+
+		q->file = flash->files[i / 2];
+		q->reader = &q->file->readers[i % 2 == 0 ? reader : 0];
+		TAILQ_INIT(&q->outbox);
+		TAILQ_INIT(&q->reading);
+		TAILQ_INIT(&q->queued);
+	}
 	TAILQ_INIT(&fw->peeked);
 	TAILQ_INIT(&fw->waits);
-	TAILQ_INIT(&fw->queued);
 	read_mailbox_init(&fw->mailbox);
+	return true;
 }
 
 void
@@ -204,7 +227,11 @@ void
 flash_worker_fini(struct flash_worker *fw)
 {
 	ASSERT(fw->mailbox.worker == NULL);
-	free_all(&fw->reading);
+	if (fw->queues == NULL)
+		return;
+	FOR_EACH_QUEUE(q, fw)
+		free_all(&q->reading);
+	free(fw->queues);
 	free_all(&fw->peeked);
 	lock_fini(&fw->mailbox.lock);
 }

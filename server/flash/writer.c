@@ -2,81 +2,182 @@
  *
  * The buffer is a ring too, and has the bytes from WRITTEN to HEAD. A value may wrap around the end of
  * the buffer, but never around the end of the file. Only whole blocks are written, and each only once.
+ *
+ * For a large value the buffer *stretches*: its bytes move to a larger ring, whose pages are released
+ * as soon as they are written. The writer moves them back when few are left.
  */
 #include <errno.h>
+#include <sys/mman.h>
 #include <sys/param.h>
 
 #include "base/monotonic.h"
 #include "server/flash/impl.h"
 
 #define WRITE_MAX   ((size_t)1 << 20)
+#define LARGE_PART  4u   /* of the buffer: a larger value stretches it */
 #define FLUSH_MS    250u /* a value waits so long for others that complete its write */
 #define SYNC_US     1000000u
 #define RETRY_MS    10000u
 #define IDLE_US     100000u
 #define LIMIT_PARTS (2 * FLASH_ZONES) /* of the file: what a crash can make the ring skip */
 
-static bool write_some(struct flash *f, bool flushes);
+static bool write_some(struct flash_file *f, bool flushes);
 
 /* ---------------------------------------------------------------- the buffer */
 
-/* Advances HEAD by N bytes, if the buffer has room. Pairs with the release in write_some. */
 static bool
-take_room(struct flash *f, size_t n) REQUIRES(f->lock)
+map_ring(struct write_ring *ring, size_t size)
 {
-	while (f->head + n > load_acquire(&f->written) + f->buffer_size)
-		if (f->has_threads || !write_some(f, false))
+	void *bytes = mmap(
+	    NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+
+	ASSERT(size % FLASH_BLOCK == 0);
+	*ring = (struct write_ring){bytes != MAP_FAILED ? bytes : NULL, size};
+	return ring->bytes != NULL;
+}
+
+bool
+writer_init(struct flash_file *f, size_t buffer_size)
+{
+	f->head = f->written = f->synced = f->calm = f->buffered_from = f->first;
+	if (!map_ring(&f->buffer, buffer_size))
+		return false;
+	/* A write then pins few pages. */
+	(void)madvise(f->buffer.bytes, f->buffer.size, MADV_HUGEPAGE);
+	f->ring = f->buffer;
+	return true;
+}
+
+void
+writer_fini(struct flash_file *f)
+{
+	if (f->stretch != 0)
+		(void)munmap(f->ring.bytes, f->ring.size);
+	if (f->buffer.bytes != NULL)
+		(void)munmap(f->buffer.bytes, f->buffer.size);
+}
+
+/* Copies the bytes from FROM to END out of RING. */
+static void
+copy_out(const struct write_ring *ring, uint64_t from, uint64_t end, char *to)
+{
+	const size_t at = from % ring->size, first = MIN(end - from, ring->size - at);
+
+	ASSERT(from <= end && end - from <= ring->size);
+	memcpy(mempcpy(to, ring->bytes + at, first), ring->bytes, end - from - first);
+}
+
+static void
+switch_ring(struct flash_file *f, struct write_ring to) REQUIRES(f->lock)
+{
+	const uint64_t from = load_relaxed(&f->written);
+	const size_t at = from % to.size, first = MIN(f->head - from, to.size - at);
+
+	copy_out(&f->ring, from, from + first, to.bytes + at);
+	copy_out(&f->ring, from + first, f->head, to.bytes);
+	f->ring = to;
+	f->buffered_from = from;
+}
+
+/* A value may have to skip nearly its own size at the end of the file. The margin keeps
+ * new bytes out of the pages that the writer is releasing. */
+static void
+stretch(struct flash_file *f, size_t size) REQUIRES(f->lock)
+{
+	const size_t most = roundup(2 * (size_t)f->value_max, FLASH_BLOCK);
+	struct write_ring larger;
+
+	if (f->stretch == 0) {
+		if (!map_ring(&larger, f->buffer.size + most + 2 * WRITE_MAX))
+			return;
+		switch_ring(f, larger);
+	}
+	store_relaxed(&f->stretch, MAX(f->stretch, roundup(2 * size, FLASH_BLOCK)));
+}
+
+/* The writer calls this between two writes. */
+static void
+unstretch(struct flash_file *f)
+{
+	struct write_ring larger = {0};
+
+	lock_take(&f->lock);
+	if (file_buffer_used(f) <= f->buffer.size / LARGE_PART) {
+		larger = f->ring;
+		switch_ring(f, f->buffer);
+		store_relaxed(&f->stretch, (size_t)0);
+	}
+	lock_release(&f->lock);
+	if (larger.bytes != NULL)
+		(void)munmap(larger.bytes, larger.size);
+}
+
+/* Advances HEAD by N bytes, if the buffer has room. */
+static bool
+take_room(struct flash_file *f, size_t n) REQUIRES(f->lock)
+{
+	while (file_buffer_used(f) + n > f->buffer.size + f->stretch)
+		if (f->flash->has_threads || !write_some(f, false))
 			return false;
 	store_relaxed(&f->head, f->head + n);
 	return true;
 }
 
+static void
+note_size(struct flash_file *f, uint32_t size) REQUIRES(f->lock)
+{
+	if (size < f->largest && f->head < f->largest_at + f->capacity)
+		return;
+	store_relaxed(&f->largest, size);
+	f->largest_at = f->head;
+}
+
 bool
-writer_append(struct flash *f, const struct store_view *view, uint64_t *position)
+writer_append(struct flash_file *f, const struct store_view *view, uint64_t *position)
 {
 	const size_t size = view->size;
-	bool has_room = load_relaxed(&f->failed_ms) == 0;
 	uint64_t to_end;
+	bool has_room;
 
+	if (load_relaxed(&f->failed_ms) != 0 || size > f->value_max)
+		return false;
 	lock_take(&f->lock);
+	if (size > f->buffer.size / LARGE_PART)
+		stretch(f, size);
 	to_end = f->capacity - f->head % f->capacity;
-	if (has_room && size > to_end)
-		has_room = take_room(f, (size_t)to_end);
+	has_room = size <= to_end || take_room(f, (size_t)to_end);
 	*position = f->head;
 	if (has_room && (has_room = take_room(f, size))) {
-		const size_t at = *position % f->buffer_size,
-			     first = MIN(size, f->buffer_size - at);
+		const size_t at = *position % f->ring.size, first = MIN(size, f->ring.size - at);
 
-		store_view_read(f->store, view, 0, f->buffer + at, first);
-		store_view_read(f->store, view, first, f->buffer, size - first);
+		store_view_read(f->flash->store, view, 0, f->ring.bytes + at, first);
+		store_view_read(f->flash->store, view, first, f->ring.bytes, size - first);
+		note_size(f, view->size);
 	}
 	lock_release(&f->lock);
-	if (!has_room)
-		store_relaxed(&f->refused_ms, monotonic_ms());
-	else if ((*position + size) / WRITE_MAX != *position / WRITE_MAX)
+	if (has_room && (*position + size) / WRITE_MAX != *position / WRITE_MAX)
 		bell_ring(&f->writer_bell);
 	return has_room;
 }
 
 uint64_t
-writer_copy(struct flash *f, const struct flash_place *place, char *value)
+writer_copy(struct flash_file *f, const struct flash_place *place, char *value)
 {
 	const uint64_t end = place->position + place->size;
 	uint64_t from = end;
 
 	if (end <= load_acquire(&f->written) &&
-	    place->position + f->buffer_size < load_relaxed(&f->head))
+	    place->position + f->buffer.size < load_relaxed(&f->head))
 		return end;
 	lock_take(&f->lock);
-	if (place->position >= f->first && place->position + f->buffer_size >= f->head)
+	if (f->stretch == 0 && place->position >= f->buffered_from &&
+	    place->position + f->buffer.size >= f->head)
 		from = place->position;
 	else if (end > load_relaxed(&f->written))
 		from = MAX(load_relaxed(&f->written), place->position);
 	/* A stub from a memory file can lie beyond the head of an older copy of the file. */
-	for (uint64_t at = from, n; at < end && end <= f->head; at += n) {
-		n = MIN(end - at, f->buffer_size - at % f->buffer_size);
-		memcpy(value + (at - place->position), f->buffer + at % f->buffer_size, n);
-	}
+	if (end <= f->head)
+		copy_out(&f->ring, from, end, value + (from - place->position));
 	lock_release(&f->lock);
 	return from;
 }
@@ -84,10 +185,10 @@ writer_copy(struct flash *f, const struct flash_place *place, char *value)
 /* ---------------------------------------------------------------- writing */
 
 static bool
-note_result(struct flash *f, int error)
+note_result(struct flash_file *f, int error)
 {
 	if (error != 0) {
-		(void)add_relaxed(&f->n.write_errors, 1);
+		(void)add_relaxed(&f->flash->n.write_errors, 1);
 		store_relaxed(&f->last_error, error);
 		store_relaxed(&f->failed_ms, monotonic_ms());
 	}
@@ -96,7 +197,7 @@ note_result(struct flash *f, int error)
 
 /* Keeps the header's limit above END. */
 static bool
-write_header(struct flash *f, uint64_t end)
+write_header(struct flash_file *f, uint64_t end)
 {
 	const uint64_t step = f->capacity / LIMIT_PARTS / FLASH_BLOCK * FLASH_BLOCK;
 	const uint64_t limit = end > f->saved_limit ? end + step : f->saved_limit;
@@ -104,53 +205,72 @@ write_header(struct flash *f, uint64_t end)
 	return note_result(f, file_write_header(f, load_relaxed(&f->synced), limit));
 }
 
-/* The head, below which all bytes are complete. With FLUSHES, it first fills its block. Without threads,
- * the caller may hold the lock. */
+/* Returns the head, below which all bytes are complete, and the RING that has them. With FLUSHES, the
+ * head first fills its block. Without threads, the caller may hold the lock. */
 static uint64_t
-complete_head(struct flash *f, bool flushes) NO_LOCK_ANALYSIS
+complete_head(struct flash_file *f, bool flushes, struct write_ring *ring) NO_LOCK_ANALYSIS
 {
 	uint64_t head;
 
-	if (f->has_threads)
+	if (f->flash->has_threads)
 		lock_take(&f->lock);
 	head = flushes ? roundup(f->head, FLASH_BLOCK) : f->head;
 	store_relaxed(&f->head, head);
-	if (f->has_threads)
+	*ring = f->ring;
+	if (f->flash->has_threads)
 		lock_release(&f->lock);
 	return head / FLASH_BLOCK * FLASH_BLOCK;
 }
 
+/* N more bytes from RING are on the disk. The lock keeps writer_copy out of the pages that are released.
+ * Pages may be larger than blocks, so the last one can still have unwritten bytes. */
+static void
+advance_written(struct flash_file *f, const struct write_ring *ring, size_t n) NO_LOCK_ANALYSIS
+{
+	const size_t page = (size_t)sysconf(_SC_PAGESIZE), at = f->written % ring->size;
+
+	if (f->flash->has_threads)
+		lock_take(&f->lock);
+	store_release(&f->written, f->written + n);
+	if (f->flash->has_threads)
+		lock_release(&f->lock);
+	if (ring->bytes != f->buffer.bytes && (at + n) / page > at / page)
+		(void)madvise(ring->bytes + at / page * page, ((at + n) / page - at / page) * page,
+		    MADV_DONTNEED);
+}
+
 /* One write. False if there was nothing to write, or the write has failed. */
 static bool
-write_some(struct flash *f, bool flushes)
+write_some(struct flash_file *f, bool flushes)
 {
 	const uint64_t from = load_relaxed(&f->written), offset = from % f->capacity;
-	const size_t at = from % f->buffer_size;
-	size_t n = (size_t)MIN(complete_head(f, flushes) - from, WRITE_MAX);
+	const uint64_t rate = f->flash->options.write_rate;
+	struct write_ring ring;
+	size_t n = (size_t)MIN(complete_head(f, flushes, &ring) - from, WRITE_MAX);
+	const size_t at = from % ring.size;
 
-	n = (size_t)MIN(MIN(n, f->buffer_size - at), f->capacity - offset);
+	n = (size_t)MIN(MIN(n, ring.size - at), f->capacity - offset);
 	if (n == 0 || (from + n > f->saved_limit && !write_header(f, from + n)) ||
-	    !note_result(f, file_write(f, f->buffer + at, n, FLASH_BLOCK + offset)))
+	    !note_result(f, file_write(f, ring.bytes + at, n, FLASH_BLOCK + offset)))
 		return false;
-	(void)add_relaxed(&f->n.written_bytes, n);
-	if (f->options.write_rate != 0)
-		f->paced_us = MAX(f->paced_us, monotonic_us() - IDLE_US) +
-		    n * 1000000 / f->options.write_rate;
-	store_release(&f->written, from + n);
-	if (flash_buffer_used(f) <= f->buffer_size / 2)
+	(void)add_relaxed(&f->flash->n.written_bytes, n);
+	if (rate != 0)
+		f->paced_us = MAX(f->paced_us, monotonic_us() - IDLE_US) + n * 1000000 / rate;
+	advance_written(f, &ring, n);
+	if (file_buffer_used(f) <= f->buffer.size / 2)
 		store_release(&f->calm, from + n);
 	return true;
 }
 
 /* After a failure, the disk counts as failed until it has taken the header and the next write. */
 static bool
-recover(struct flash *f)
+recover(struct flash_file *f)
 {
-	const uint64_t errors = load_relaxed(&f->n.write_errors);
+	const uint64_t failed = load_relaxed(&f->failed_ms);
 
 	if (write_header(f, 0))
 		(void)write_some(f, true);
-	if (load_relaxed(&f->n.write_errors) != errors)
+	if (load_relaxed(&f->failed_ms) != failed)
 		return false;
 	store_relaxed(&f->failed_ms, 0);
 	return true;
@@ -158,18 +278,20 @@ recover(struct flash *f)
 
 /* Returns whether there may be more to do at once. */
 static bool
-step(struct flash *f, uint64_t now)
+step(struct flash_file *f, uint64_t now)
 {
 	const uint64_t failed = load_relaxed(&f->failed_ms);
-	const size_t used = flash_buffer_used(f);
+	const size_t used = file_buffer_used(f);
 
 	if (failed != 0)
 		return now >= failed + RETRY_MS && recover(f);
+	if (load_relaxed(&f->stretch) != 0)
+		unstretch(f);
 	if (used >= WRITE_MAX || (used > 0 && now >= f->flushed_ms + FLUSH_MS)) {
 		const bool has_written = write_some(f, used < WRITE_MAX);
 
 		/* The end of the buffer or the file can cut a flush short. */
-		if (used >= WRITE_MAX || flash_buffer_used(f) == 0)
+		if (used >= WRITE_MAX || file_buffer_used(f) == 0)
 			f->flushed_ms = now;
 		if (has_written)
 			return true;
@@ -180,11 +302,11 @@ step(struct flash *f, uint64_t now)
 }
 
 void *
-flash_writer_main(void *flash)
+flash_writer_main(void *file)
 {
-	struct flash *f = flash;
+	struct flash_file *f = file;
 
-	while (!load_acquire(&f->is_stopping)) {
+	while (!load_acquire(&f->flash->is_stopping)) {
 		const uint64_t now_us = monotonic_us();
 		bool has_more;
 
@@ -204,7 +326,7 @@ flash_writer_main(void *flash)
 /* ---------------------------------------------------------------- syncing */
 
 static bool
-sync_written(struct flash *f)
+sync_written(struct flash_file *f)
 {
 	const uint64_t written = load_acquire(&f->written);
 
@@ -217,11 +339,11 @@ sync_written(struct flash *f)
 
 /* A sync can take longer than the buffer lasts, so it has its own thread. */
 void *
-flash_syncer_main(void *flash)
+flash_syncer_main(void *file)
 {
-	struct flash *f = flash;
+	struct flash_file *f = file;
 
-	while (!load_acquire(&f->is_stopping)) {
+	while (!load_acquire(&f->flash->is_stopping)) {
 		if (load_relaxed(&f->failed_ms) == 0) {
 			store_relaxed(&f->sync_began_ms, monotonic_ms());
 			(void)sync_written(f);
@@ -233,11 +355,11 @@ flash_syncer_main(void *flash)
 }
 
 void
-flash_writer_finish(struct flash *f)
+flash_writer_finish(struct flash_file *f)
 {
 	while (write_some(f, true))
 		continue;
-	if (flash_buffer_used(f) == 0 && sync_written(f) &&
+	if (file_buffer_used(f) == 0 && sync_written(f) &&
 	    note_result(f, file_write_header(f, f->head, f->head)))
 		(void)fdatasync(f->fd);
 }

@@ -1,5 +1,6 @@
 /* server/main/configuration.c: see configuration.h. */
 #include "server/main/configuration.h"
+#include "server/settings/flash_option.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -137,16 +138,15 @@ anchor(const struct configuration *c, char **path, char *error)
 static bool
 anchor_files(const struct configuration *c, struct settings *s, char *error)
 {
-	const bool names_flash_file = s->flash != NULL && strchr(s->flash, ':') != NULL;
-
 	if (!s->daemonize)
 		return true;
 	if (s->data_dir != NULL && s->data_dir[0] != '/' && !anchor(c, &s->data_dir, error))
 		return false;
-	if (s->ext_path != NULL && s->ext_path[0] != '/' && c->directory != NULL &&
-	    !anchor(c, &s->ext_path, error))
-		return false;
-	return !names_flash_file || s->flash[0] == '/' || anchor(c, &s->flash, error);
+	if (c->directory == NULL)
+		return true;
+	return (flash_list_resolve(&s->ext_path, true, c->directory) &&
+		   flash_list_resolve(&s->flash, false, c->directory)) ||
+	    fail(error, "out of memory");
 }
 
 /* Returns the default of "dir". The image starts in /, where the paths of its other users start. */

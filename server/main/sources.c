@@ -1,5 +1,6 @@
 /* server/main/sources.c: see sources.h. */
 #include "server/main/sources.h"
+#include "server/settings/flash_option.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -205,8 +206,6 @@ path_of(const struct settings *s, enum setting_id id)
 	const char *unit = settings_row(id)->unit;
 	const bool is_path = strcmp(unit, "file") == 0 || strcmp(unit, "directory") == 0;
 
-	if (id == SETTING_flash)
-		return s->flash != NULL && strchr(s->flash, ':') != NULL ? s->flash : NULL;
 	return is_path && !settings_is_list(id) ? settings_string(s, id) : NULL;
 }
 
@@ -229,6 +228,8 @@ resolve_paths(struct settings *layer, const char *file, char *problem)
 {
 	bool good = sources_resolve_remotes(layer, file, problem);
 
+	if (good && !flash_list_resolve(&layer->flash, false, file))
+		return fail(problem, "out of memory");
 	for (unsigned id = 0; id < SETTING_COUNT && good; id++) {
 		const char *path = path_of(layer, id);
 		char *resolved;
@@ -445,6 +446,21 @@ check_directory_of(const char *path, char *problem)
 	return good;
 }
 
+static bool
+check_flash_directories(const char *list, char *problem)
+{
+	char entry[PATH_MAX];
+
+	for (struct slice rest = slice_of_string(list); rest.len > 0;) {
+		const struct slice next = flash_list_next(&rest, false);
+
+		(void)snprintf(entry, sizeof(entry), "%.*s", (int)next.len, next.ptr);
+		if (strchr(entry, ':') != NULL && !check_directory_of(entry, problem))
+			return false;
+	}
+	return true;
+}
+
 /* The server creates the directory PATH, but not its parents. */
 static bool
 check_creatable(const char *path, char *problem)
@@ -468,12 +484,13 @@ check_named(const struct settings *s, enum setting_id id, char *problem)
 	if (id == SETTING_user)
 		return geteuid() != 0 || getpwnam(s->user) != NULL ||
 		    fail(problem, "the user \"%.100s\" does not exist", s->user);
+	if (id == SETTING_flash && s->flash != NULL)
+		return check_flash_directories(s->flash, problem);
 	if (path == NULL || id == SETTING_pid_file || id == SETTING_state_dir)
 		return true;
 	if (id == SETTING_data_dir)
 		return check_creatable(path, problem);
-	if (id == SETTING_unix_socket || id == SETTING_memory_file || id == SETTING_log_file ||
-	    id == SETTING_flash)
+	if (id == SETTING_unix_socket || id == SETTING_memory_file || id == SETTING_log_file)
 		return check_directory_of(path, problem);
 	return check_exists(path, problem);
 }

@@ -2,10 +2,13 @@
 #include "server/settings/flash_option.h"
 
 #include <ctype.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/buffer.h"
 #include "base/quantity.h"
 #include "base/text_file.h"
 #include "proto/resp/table.h"
@@ -13,6 +16,14 @@
 
 #define SIZE_LEAST (UINT64_C(16) << 20)
 #define SIZE_MOST  (UINT64_C(1) << 50)
+
+/* Of memcached: the default of -f; an item's header and the rounding of its class; and a size below
+ * that of any item in the last class. */
+#define EXT_FACTOR     1.25
+#define EXT_OVERHEAD   72u
+#define EXT_LAST_CLASS (256u << 10)
+
+#define EXT_VALUE_MIN 32u /* a smaller value needs hardly more memory than its stub */
 
 static enum flash_verdict
 refuse(char *reason, const char *why)
@@ -24,42 +35,138 @@ refuse(char *reason, const char *why)
 /* ---------------------------------------------------------------- FILE:SIZE */
 
 /* A size needs a unit, as in memcached: 64 could mean megabytes or gigabytes. */
-static enum flash_verdict
-take_file(struct flash_option *o, struct slice path, struct slice size, char *reason)
+static bool
+parse_size(struct slice text, uint64_t *size)
 {
-	path = text_trimmed(path);
-	size = text_trimmed(size);
-	if (path.len == 0 || size.len == 0 || !isalpha((unsigned char)size.ptr[size.len - 1]) ||
-	    !quantity_parse(size, "bytes", "bytes", &o->size))
-		return refuse(
-		    reason, "expected a file and a size with a unit, such as /ssd/cache:100g");
-	if (path.len >= sizeof(o->path))
-		return refuse(reason, "the path is too long");
-	if (o->size < SIZE_LEAST || o->size > SIZE_MOST)
-		return refuse(reason, "the size must be between 16m and 1024t");
-	*(char *)mempcpy(o->path, path.ptr, path.len) = '\0';
-	return FLASH_WANTED;
+	text = text_trimmed(text);
+	return text.len > 0 && isalpha((unsigned char)text.ptr[text.len - 1]) &&
+	    quantity_parse(text, "bytes", "bytes", size);
 }
 
-static enum flash_verdict
-parse_flash(struct flash_option *o, const char *text, char *reason)
+/* Returns the text behind the last colon of *ENTRY, and leaves the text before it. */
+static struct slice
+cut_size(struct slice *entry)
 {
-	const char *colon = strrchr(text, ':');
+	const char *colon = memrchr(entry->ptr, ':', entry->len), *end = entry->ptr + entry->len;
 
 	if (colon == NULL)
-		return take_file(o, slice_of_string(text), SLICE_LITERAL(""), reason);
-	return take_file(
-	    o, slice_of(text, (size_t)(colon - text)), slice_of_string(colon + 1), reason);
+		return SLICE_LITERAL("");
+	entry->len = (size_t)(colon - entry->ptr);
+	return slice_of(colon + 1, (size_t)(end - colon - 1));
 }
 
-/* FILE:SIZE[:BUCKET], and further such files after a comma. */
-static enum flash_verdict
-parse_ext_path(struct flash_option *o, const char *text, char *reason)
+struct slice
+flash_list_next(struct slice *list, bool is_ext_path)
 {
-	struct slice all = slice_of_string(text), first = slice_take_until(&all, ',');
-	const struct slice path = slice_take_until(&first, ':');
+	struct slice entry = slice_take_until(list, ','), part = entry;
+	uint64_t size;
 
-	return take_file(o, path, slice_take_until(&first, ':'), reason);
+	while (!is_ext_path && list->len > 0 && !parse_size(cut_size(&part), &size)) {
+		part = slice_take_until(list, ',');
+		entry.len = (size_t)(part.ptr + part.len - entry.ptr);
+	}
+	return text_trimmed(entry);
+}
+
+bool
+flash_list_resolve(char **list, bool is_ext_path, const char *base)
+{
+	const char *slash = strrchr(base, '/');
+	const struct slice directory =
+	    slice_of(base, slash != NULL ? (size_t)(slash + 1 - base) : 0);
+	struct buffer resolved = {0};
+
+	if (*list == NULL || strchr(*list, ':') == NULL)
+		return true;
+	for (struct slice rest = slice_of_string(*list); rest.len > 0;) {
+		const struct slice entry = flash_list_next(&rest, is_ext_path);
+
+		if (entry.len > 0 && entry.ptr[0] != '/' && entry.ptr[0] != ':')
+			buffer_append(&resolved, directory);
+		buffer_append(&resolved, entry);
+		buffer_append(&resolved, slice_of(rest.len > 0 ? "," : "", 1));
+	}
+	if (resolved.failed) {
+		buffer_fini(&resolved);
+		return false;
+	}
+	free(*list);
+	*list = resolved.data;
+	return true;
+}
+
+/* ext_path has FILE:SIZE[:BUCKET]. Every file takes every value, whatever its bucket. */
+static struct flash_entry
+parse_entry(struct slice text, bool is_ext_path)
+{
+	struct flash_entry e = {.path = is_ext_path ? slice_take_until(&text, ':') : text};
+	const struct slice size = is_ext_path ? slice_take_until(&text, ':') : cut_size(&e.path);
+
+	e.path = text_trimmed(e.path);
+	if (e.path.len == 0 || !parse_size(size, &e.size))
+		e.refusal = "expected a file and a size with a unit, such as /ssd/cache:100g";
+	else if (e.path.len >= PATH_MAX)
+		e.refusal = "the path is too long";
+	else if (e.size < SIZE_LEAST || e.size > SIZE_MOST)
+		e.refusal = "the size must be between 16m and 1024t";
+	return e;
+}
+
+/* A comma in a path that follows a colon or precedes a slash is more likely to end a file whose size is
+ * wrong or missing. */
+static bool
+hides_file(struct slice path)
+{
+	for (size_t i = 0; i < path.len; i++) {
+		const struct slice rest =
+		    text_trimmed(slice_of(path.ptr + i + 1, path.len - i - 1));
+
+		if (path.ptr[i] != ',')
+			continue;
+		if (memchr(path.ptr, ':', i) != NULL || (rest.len > 0 && rest.ptr[0] == '/'))
+			return true;
+	}
+	return false;
+}
+
+static enum flash_verdict
+parse_list(struct flash_option *o, const char *text, char *reason)
+{
+	struct slice rest = text_trimmed(slice_of_string(text));
+	const struct flash_entry *bad = NULL;
+	unsigned good = 0;
+
+	o->count = 0;
+	do {
+		struct flash_entry *e = &o->files[o->count++];
+
+		*e = parse_entry(flash_list_next(&rest, o->is_ext_path), o->is_ext_path);
+		if (hides_file(e->path))
+			e->refusal =
+			    "expected a size with a unit for each file, such as /a/cache:100g,/b/cache:100g";
+		good += e->refusal == NULL;
+		bad = bad == NULL && e->refusal != NULL ? e : bad;
+	} while (rest.len > 0 && o->count < FLASH_FILES_MAX);
+	o->has_more = rest.len > 0;
+	if (o->has_more && !o->is_ext_path)
+		return refuse(reason, "a node has at most 32 files");
+	if (bad == NULL || (o->is_ext_path && good > 0))
+		return FLASH_WANTED;
+	if (o->count == 1)
+		return refuse(reason, bad->refusal);
+	(void)snprintf(reason, SETTINGS_ERROR_MAX, "file %u: %s", (unsigned)(bad - o->files) + 1,
+	    bad->refusal);
+	return FLASH_REFUSED;
+}
+
+/* extstore moves every item of the slab class of ext_item_size, and counts the key and a header. */
+static uint32_t
+ext_item_min(const struct settings *s)
+{
+	const double factor = s->given[SETTING_growth_factor] ? s->growth_factor : EXT_FACTOR;
+	const uint32_t size = (uint32_t)(s->ext_item_size / factor);
+
+	return size > EXT_OVERHEAD ? MIN(size - EXT_OVERHEAD, EXT_LAST_CLASS) : 1;
 }
 
 /* ---------------------------------------------------------------- other options */
@@ -96,19 +203,19 @@ conflict_of(const struct settings *s)
 enum flash_verdict
 flash_option_of(const struct settings *s, struct flash_option *o, char *reason)
 {
-	const struct setting_row *least = settings_row(SETTING_flash_min);
 	enum flash_verdict verdict;
 
 	o->is_ext_path = s->flash == NULL;
 	o->value_min = (uint32_t)s->flash_min;
+	o->item_min = 0;
 	if (o->is_ext_path ? s->ext_path == NULL
 			   : resp_word_is(text_trimmed(slice_of_string(s->flash)), "off"))
 		return FLASH_NOT_WANTED;
-	if (o->is_ext_path && s->given[SETTING_ext_item_size] && !s->given[SETTING_flash_min])
-		o->value_min =
-		    MIN(MAX(s->ext_item_size, (uint32_t)least->min), (uint32_t)least->max);
-	verdict = o->is_ext_path ? parse_ext_path(o, s->ext_path, reason)
-				 : parse_flash(o, s->flash, reason);
+	if (o->is_ext_path && !s->given[SETTING_flash_min]) {
+		o->value_min = EXT_VALUE_MIN;
+		o->item_min = ext_item_min(s);
+	}
+	verdict = parse_list(o, o->is_ext_path ? s->ext_path : s->flash, reason);
 	return verdict == FLASH_WANTED && conflict_of(s) != NULL ? refuse(reason, conflict_of(s))
 								 : verdict;
 }

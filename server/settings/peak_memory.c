@@ -92,7 +92,7 @@ has_peers(const struct settings *s)
 	return s->peers != NULL || s->join != NULL;
 }
 
-/* The write buffer, the reads of commands and of senders, and the table of loaded values. */
+/* The write buffers, the reads of commands and of senders, and the table of loaded values. */
 static uint64_t
 flash_memory(const struct settings *s, uint64_t items)
 {
@@ -101,7 +101,19 @@ flash_memory(const struct settings *s, uint64_t items)
 
 	if (flash_option_of(s, &option, ignored) != FLASH_WANTED)
 		return 0;
-	return (UINT64_C(16) << 20) + MIN(UINT64_C(64) << 20, items / 16) + items / 128;
+	return MAX(16, 4 * option.count) * MIB + MIN(64 * MIB, items / 16) + items / 128;
+}
+
+/* For a large value, each file stretches its buffer, and reads one at a time. */
+static uint64_t
+flash_peak(const struct settings *s)
+{
+	char ignored[SETTINGS_ERROR_MAX];
+	struct flash_option option;
+
+	if (s->item_size_max <= MIB || flash_option_of(s, &option, ignored) != FLASH_WANTED)
+		return 0;
+	return option.count * (16 * MIB + 3 * s->item_size_max);
 }
 
 uint64_t
@@ -131,6 +143,7 @@ peak_memory_of(const struct settings *s, uint64_t ceiling)
 	    s->data_dir != NULL && peak_memory_journal_is_sparse(s) ? peak_memory_journal(s) : 0;
 	m.peak += limit / 6; /* the tables of tiny items */
 	m.peak += has_peers(s) ? FORWARDING : 0;
+	m.peak += flash_peak(s);
 	m.peak += s->scripts ? 4 * s->script_memory + SCRIPT_CACHE : 0;
 	return m;
 }

@@ -24,6 +24,21 @@ reads_over(const struct flash_stats *s, unsigned bucket)
 	return reads;
 }
 
+static void
+tell_file(const struct flash *flash, unsigned index, struct stats_sink *sink)
+{
+	char text[NUMBER_U64_MAX_LEN];
+	const struct stats_label number = stats_label_number("file", index + 1, text),
+				 *label = &number;
+	const struct flash_file_stats s = flash_file_stats(flash, index);
+
+	STAT_TEXT(file_path, TEXT, "", slice_of_string(s.path), "path of the file");
+	STAT(file_healthy, GAUGE, "flag", s.state != FLASH_FAILED,
+	    "0 if the file's disk has failed");
+	STAT(file_size_bytes, GAUGE, "bytes", s.size, "size of the file");
+	STAT(file_live_bytes, GAUGE, "bytes", s.live_bytes, "size of the values in the file");
+}
+
 void
 stats_flash(struct conn *c, struct stats_sink *sink)
 {
@@ -32,6 +47,8 @@ stats_flash(struct conn *c, struct stats_sink *sink)
 
 	flash_stats(c->worker->server->flash, &s);
 #include "server/stats/tbl/stats_flash.h"
+	for (unsigned i = 0; s.files > 1 && i < s.files; i++)
+		tell_file(c->worker->server->flash, i, sink);
 }
 
 void

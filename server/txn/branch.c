@@ -675,12 +675,13 @@ waits_for_good(const struct branch *b)
 	    !(b->uses & USE_GUARD) && b->ops->has_written(b);
 }
 
-/* A branch outwaits the locks of a silent coordinator. An answer can free other branches, so the
- * search begins again after each. */
+/* A branch outwaits the locks of a silent coordinator, and of loads. An answer can free other
+ * branches, so the search begins again after each. */
 void
 branches_tick(struct worker *w)
 {
-	const uint64_t limit = (uint64_t)w->server->settings->peer_timeout * 3 / 2;
+	const uint64_t limit =
+	    (uint64_t)w->server->settings->peer_timeout * 3 / 2 + flash_extra_lock_ms(w);
 	struct branch *b = TAILQ_FIRST(&w->cluster->txn->branches);
 
 	while (b != NULL) {

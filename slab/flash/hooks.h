@@ -8,7 +8,8 @@
  *	 | 0 | position | checksum | size | tail of a long key |
  *	 +---+----------+----------+------+--------------------+
  *
- * The top bit of SIZE is flash_place.was_loaded. The holder of the stripe may change the place.
+ * The top bit of SIZE is flash_place.was_loaded. With the next bit, the first byte of CHECKSUM is the
+ * number of the file; otherwise that number is 0. The holder of the stripe may change the place.
  */
 #ifndef SLAB_FLASH_HOOKS_H
 #define SLAB_FLASH_HOOKS_H
@@ -19,8 +20,9 @@
 
 #define STUB_HEAD       20u
 #define STUB_WAS_LOADED (1u << 31)
+#define STUB_NAMES_FILE (1u << 30)
 
-/* In a memory file that has stubs: the id of their file. */
+/* In a memory file that has stubs: the ids of the files, by their numbers. */
 #define STORE_SECTION_STUBS (STORE_SECTION_REQUIRED | 9u)
 
 static inline bool
@@ -43,7 +45,7 @@ stub_size(const char *stored)
 	uint32_t size;
 
 	chunk_read(&size, stored + STUB_HEAD - sizeof(size), sizeof(size));
-	return le32toh(size) & ~STUB_WAS_LOADED;
+	return le32toh(size) & STUB_VALUE_MAX;
 }
 
 /* ---------------------------------------------------------------- stub.c */
@@ -61,12 +63,17 @@ bool stub_is_sound(struct item *it);
 /* Why this thread evicts. */
 extern _Thread_local enum flash_eviction thread_eviction;
 
-/* IT is being evicted. Counts the reason if it is a stub, or could have become one. The caller holds
- * its stripe. */
-void stub_count_eviction(struct store *st, struct item *it, enum store_origin origin);
+/* IT is being evicted. Counts why flash does not keep it. The caller holds its stripe. */
+void stub_count_eviction(
+    struct store *st, uint64_t hash, struct item *it, enum store_origin origin);
 
 /* Tells the journal about the stub REF, whose stripe is locked. */
 void stub_tell(const struct store *st, const struct store_key *key, uint32_t ref);
+
+/* ---------------------------------------------------------------- saved.c */
+
+/* The content of STORE_SECTION_STUBS. */
+struct slice stubs_section(const struct store *st);
 
 /* ---------------------------------------------------------------- move_out.c
  *
@@ -93,6 +100,11 @@ enum flash_move flash_move_item(struct store *st, uint32_t ref);
 
 /* Whether IT has a value that can move. The caller holds its stripe, or the class that queues it. */
 bool item_fits_flash(const struct store *st, struct item *it);
+
+/* Why the eviction of IT, which is no stub, was not a move. OTHERWISE if nothing about IT has prevented
+ * that. The caller holds the stripe of HASH. */
+enum flash_eviction item_obstacle(
+    struct store *st, uint64_t hash, struct item *it, enum flash_eviction otherwise);
 
 /* ---------------------------------------------------------------- share.c */
 

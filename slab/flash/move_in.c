@@ -124,6 +124,8 @@ store_stub_rewrite(struct store *st, const struct stub *stub, const char *value)
 		ASSERT(place.size == stub->place.size);
 		stripe_change(s);
 		stub_set_place(item_value(item_at(st, ref)), &place);
+		(void)add_relaxed(&st->flash.totals->bytes_in[place.file], place.size);
+		(void)sub_relaxed(&st->flash.totals->bytes_in[stub->place.file], place.size);
 		stub_tell(st, &key, ref);
 	}
 	stripe_unlock(s);

@@ -45,19 +45,51 @@ struct mover_out {
 
 /* ---------------------------------------------------------------- which items move */
 
-bool
-item_fits_flash(const struct store *st, struct item *it)
+/* FLASH_EVICTIONS if IT, which is no stub, can move. */
+static inline enum flash_eviction
+misfit_of(const struct store *st, struct item *it)
 {
+	const struct store_flash *file = &st->flash.file;
 	const size_t tail_len = key_name_tail_len(slice_of(it->data, it->nkey));
 	uint32_t size = load_relaxed(&it->vlen);
 
-	if (item_type(it) != STORE_STRING || item_is_stub(it) || tail_len > STUB_TAIL_MAX)
-		return false;
+	if (item_type(it) != STORE_STRING)
+		return FLASH_EVICTED_TYPE;
+	if (tail_len > STUB_TAIL_MAX)
+		return FLASH_EVICTED_KEY;
 	if (item_is_compressed(it))
 		size = compressed_size(item_value(it));
 	else if (size == VLEN_LARGE)
 		size = load_relaxed(&item_aux(it)->size);
-	return size >= tail_len + st->flash.file.value_min && size <= st->flash.file.value_max;
+	if (size < tail_len + file->value_min || size + it->nkey < file->item_min)
+		return FLASH_EVICTED_SMALL;
+	return size > file->value_max ? FLASH_EVICTED_LARGE : FLASH_EVICTIONS;
+}
+
+bool
+item_fits_flash(const struct store *st, struct item *it)
+{
+	return !item_is_stub(it) && misfit_of(st, it) == FLASH_EVICTIONS;
+}
+
+static bool
+is_pinned(struct item *it)
+{
+	return vlen_pinnable(it->vlen) && load_acquire(&item_aux(it)->references) != 1;
+}
+
+enum flash_eviction
+item_obstacle(struct store *st, uint64_t hash, struct item *it, enum flash_eviction otherwise)
+{
+	const enum flash_eviction misfit = misfit_of(st, it);
+
+	if (!store_flash_serves(st, queue_class(st, it)->slot))
+		return FLASH_EVICTED_POOL;
+	if (misfit != FLASH_EVICTIONS)
+		return misfit;
+	if (is_pinned(it) || keylock_is_in_use(st, stripe_of(st, hash), hash))
+		return FLASH_EVICTED_IN_USE;
+	return otherwise;
 }
 
 /* Looks the item up. The caller holds its stripe. */
@@ -74,7 +106,7 @@ judge(struct mover_out *m, struct slot *slot)
 		return FLASH_EVICTS;
 	if (!item_fits_flash(st, it))
 		return FLASH_UNFIT;
-	if (vlen_pinnable(it->vlen) && load_acquire(&item_aux(it)->references) != 1)
+	if (is_pinned(it))
 		return FLASH_BUSY;
 	m->ref = ref;
 	return FLASH_MOVED;

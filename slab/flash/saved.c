@@ -12,10 +12,12 @@
 #define ID_SIZE sizeof(uint64_t)
 
 static_assert(STUB_RECORD_MAX == ID_SIZE + STUB_HEAD + STUB_TAIL_MAX, "layout");
+static_assert(FLASH_FILES_MAX <= 32, "a set of files has 32 bits");
 
 /* ---------------------------------------------------------------- a memory file */
 
 struct found {
+	uint32_t files; /* a bit for each file that is gone */
 	unsigned count;
 	struct stub stubs[16];
 	bool has_more;
@@ -27,7 +29,7 @@ collect(void *context, const struct store_key *key, const struct store_view *vie
 	struct found *found = context;
 
 	(void)slab_class;
-	if (!store_view_is_stub(view))
+	if (!store_view_is_stub(view) || !(found->files >> store_view_place(view).file & 1))
 		return;
 	if (found->count < sizeof(found->stubs) / sizeof(found->stubs[0]))
 		stub_of(&found->stubs[found->count++], key, view);
@@ -37,10 +39,10 @@ collect(void *context, const struct store_key *key, const struct store_view *vie
 
 /* Dead stubs stay, but nothing reads their values. */
 static uint64_t
-evict_all_stubs(struct store *st)
+evict_stubs_of(struct store *st, uint32_t files)
 {
 	uint64_t cursor = 0, evicted = 0;
-	struct found found;
+	struct found found = {.files = files};
 	bool goes_on;
 
 	do {
@@ -59,17 +61,33 @@ evict_all_stubs(struct store *st)
 }
 
 uint64_t
-store_flash_attach(struct store *st, const struct store_flash *flash)
+store_flash_attach(
+    struct store *st, const struct store_flash *flash, const uint64_t ids[FLASH_FILES_MAX])
 {
 	const struct slice saved = store_section(st, STORE_SECTION_STUBS);
+	uint64_t *own = st->flash.totals->ids;
+	uint32_t gone = 0;
 
 	ASSERT(flash == NULL || (flash->value_min > 0 && flash->value_max <= STUB_VALUE_MAX));
-	if (flash != NULL)
+	if (flash != NULL) {
 		st->flash.file = *flash;
-	if (saved.len == 0 ||
-	    slice_equal(saved, slice_of((const char *)&st->flash.file.id, ID_SIZE)))
-		return 0;
-	return evict_all_stubs(st);
+		memcpy(own, ids, sizeof(st->flash.totals->ids));
+	}
+	for (unsigned n = 0; n < FLASH_FILES_MAX && (n + 1) * ID_SIZE <= saved.len; n++)
+		if (memcmp(saved.ptr + n * ID_SIZE, &own[n], ID_SIZE) != 0)
+			gone |= 1u << n;
+	return gone != 0 ? evict_stubs_of(st, gone) : 0;
+}
+
+struct slice
+stubs_section(const struct store *st)
+{
+	const uint64_t *ids = st->flash.totals->ids;
+	size_t count = FLASH_FILES_MAX;
+
+	while (count > 1 && ids[count - 1] == 0)
+		count--;
+	return slice_of((const char *)ids, store_flash_stats(st).items > 0 ? count * ID_SIZE : 0);
 }
 
 /* ---------------------------------------------------------------- a journal */
@@ -77,7 +95,7 @@ store_flash_attach(struct store *st, const struct store_flash *flash)
 size_t
 stub_encode(const struct store *st, const struct store_view *view, char to[STUB_RECORD_MAX])
 {
-	const uint64_t id = htole64(st->flash.file.id);
+	const uint64_t id = htole64(st->flash.totals->ids[store_view_place(view).file]);
 	struct item *it = view->item;
 
 	ASSERT(view->locked && item_is_stub(it) && ID_SIZE + it->vlen <= STUB_RECORD_MAX);
@@ -89,15 +107,15 @@ static bool
 is_usable(const struct store *st, const struct store_key *key, struct slice record)
 {
 	const size_t tail_len = key_name_tail_len(slice_of(key->data, key->len));
-	const uint64_t id = htole64(st->flash.file.id);
 	struct flash_place place;
+	uint64_t id;
 
 	if (!store_has_flash(st) || tail_len > STUB_TAIL_MAX ||
-	    record.len != ID_SIZE + STUB_HEAD + tail_len || memcmp(record.ptr, &id, ID_SIZE) != 0 ||
-	    record.ptr[ID_SIZE] != 0)
+	    record.len != ID_SIZE + STUB_HEAD + tail_len || record.ptr[ID_SIZE] != 0)
 		return false;
 	place = stub_place(record.ptr + ID_SIZE);
-	return place.size > tail_len && place.size <= st->flash.file.value_max &&
+	id = htole64(st->flash.totals->ids[place.file]);
+	return id != 0 && memcmp(record.ptr, &id, ID_SIZE) == 0 && place.size > tail_len &&
 	    st->flash.file.has(st->flash.file.context, &place);
 }
 

@@ -38,7 +38,7 @@ bool
 class_can_have_values(const struct store *st, const struct slab_class *c)
 {
 	return load_relaxed(&c->flash.had_fit) || c->number == st->piece_class ||
-	    c->chunk_size > ITEM_HEADER + st->flash.file.value_min;
+	    c->chunk_size > ITEM_HEADER + MAX(st->flash.file.value_min, st->flash.file.item_min);
 }
 
 bool

@@ -23,6 +23,8 @@ stub_place(const char *stored)
 	return (struct flash_place){.position = le64toh(words[0]) >> 8,
 	    .checksum = le64toh(words[1]),
 	    .size = stub_size(stored),
+	    .file = le32toh(size) & STUB_NAMES_FILE ? (uint8_t)(le64toh(words[1]) % FLASH_FILES_MAX)
+						    : 0,
 	    .was_loaded = le32toh(size) & STUB_WAS_LOADED};
 }
 
@@ -30,10 +32,12 @@ void
 stub_set_place(char *stored, const struct flash_place *place)
 {
 	const uint64_t words[] = {htole64(place->position << 8), htole64(place->checksum)};
-	const uint32_t size = htole32(place->size | (place->was_loaded ? STUB_WAS_LOADED : 0));
+	const uint32_t size = htole32(place->size | (place->was_loaded ? STUB_WAS_LOADED : 0) |
+	    (place->file != 0 ? STUB_NAMES_FILE : 0));
 
 	static_assert(sizeof(words) + sizeof(size) == STUB_HEAD, "layout");
 	ASSERT(place->position >> 56 == 0 && place->size <= STUB_VALUE_MAX);
+	ASSERT(place->file == 0 || place->file == (uint8_t)place->checksum);
 	chunk_write(stored, words, sizeof(words));
 	chunk_write(stored + sizeof(words), &size, sizeof(size));
 }
@@ -44,8 +48,7 @@ stub_is_sound(struct item *it)
 	const size_t tail_len = key_name_tail_len(slice_of(it->data, it->nkey));
 
 	return tail_len <= STUB_TAIL_MAX && it->vlen == STUB_HEAD + tail_len &&
-	    stub_place(item_value(it)).size > tail_len &&
-	    stub_place(item_value(it)).size <= STUB_VALUE_MAX;
+	    stub_place(item_value(it)).size > tail_len;
 }
 
 bool
@@ -77,22 +80,26 @@ stub_of(struct stub *stub, const struct store_key *key, const struct store_view 
 void
 stub_count(const struct store *st, struct item *it, int sign)
 {
+	const struct flash_place place = stub_place(item_value(it));
 	struct flash_totals *totals = st->flash.totals;
 
 	(void)add_relaxed(&totals->items, (uint64_t)sign);
-	(void)add_relaxed(&totals->bytes, (uint64_t)sign * stub_place(item_value(it)).size);
+	(void)add_relaxed(&totals->bytes, (uint64_t)sign * place.size);
+	(void)add_relaxed(&totals->bytes_in[place.file], (uint64_t)sign * place.size);
 	(void)add_relaxed(&totals->items_in[queue_class(st, it)->slot], (uint64_t)sign);
 }
 
 void
-stub_count_eviction(struct store *st, struct item *it, enum store_origin origin)
+stub_count_eviction(struct store *st, uint64_t hash, struct item *it, enum store_origin origin)
 {
+	enum flash_eviction reason = thread_eviction;
+
 	/* A peer has decided the eviction, unless this thread has a reason of its own. */
 	if (origin != STORE_FROM_SELF && thread_eviction == FLASH_EVICTED_MEMORY)
 		return;
-	if (item_is_stub(it) ||
-	    (item_fits_flash(st, it) && store_flash_serves(st, queue_class(st, it)->slot)))
-		(void)add_relaxed(&st->flash.totals->evictions[thread_eviction], 1);
+	if (!item_is_stub(it))
+		reason = item_obstacle(st, hash, it, reason);
+	(void)add_relaxed(&st->flash.totals->evictions[reason], 1);
 }
 
 struct store_flash_stats
@@ -112,6 +119,12 @@ uint64_t
 store_stubs_in(const struct store *st, unsigned slot)
 {
 	return load_relaxed(&st->flash.totals->items_in[slot]);
+}
+
+uint64_t
+store_bytes_in_file(const struct store *st, unsigned file)
+{
+	return load_relaxed(&st->flash.totals->bytes_in[file]);
 }
 
 void
@@ -241,6 +254,18 @@ store_entry_miss_stub(struct store_entry *entry) NO_LOCK_ANALYSIS
 }
 
 void
+store_entry_pass_stub(struct store_entry *entry, const uint32_t *exptime)
+{
+	if (!load_has_timed_out()) {
+		store_entry_evict_stub(entry);
+		return;
+	}
+	if (exptime != NULL)
+		store_entry_touch(entry, *exptime);
+	entry->found = false;
+}
+
+void
 store_stub_evict(struct store *st, const struct stub *stub, enum flash_eviction reason)
 {
 	const struct store_key key = stub_key(st, stub);
@@ -248,7 +273,8 @@ store_stub_evict(struct store *st, const struct stub *stub, enum flash_eviction 
 
 	store_enter(st, &key, &entry);
 	if (entry.found && store_view_is_stub(&entry.view) &&
-	    store_view_place(&entry.view).position == stub->place.position)
+	    store_view_place(&entry.view).position == stub->place.position &&
+	    store_view_place(&entry.view).file == stub->place.file)
 		evict(&entry, reason);
 	store_leave(&entry);
 }

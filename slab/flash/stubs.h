@@ -13,15 +13,17 @@
 
 #include "slab/store.h"
 
-#define STUB_VALUE_MAX  (8u << 20)
+#define FLASH_FILES_MAX 32u
+#define STUB_VALUE_MAX  ((1u << 30) - 1)
 #define STUB_TAIL_MAX   256u /* a string whose key has a longer tail stays in memory */
 #define STUB_RECORD_MAX (28u + STUB_TAIL_MAX)
 
 /* Where a value is. Only the owner interprets these fields. */
 struct flash_place {
 	uint64_t position; /* below 2^56 */
-	uint64_t checksum;
+	uint64_t checksum; /* unless FILE is 0, its lowest byte is FILE */
 	uint32_t size;
+	uint8_t file;    /* below FLASH_FILES_MAX */
 	bool was_loaded; /* since it was written */
 };
 
@@ -47,6 +49,14 @@ enum flash_eviction {
 	FLASH_EVICTED_ERROR,      /* the value could not be read, or was corrupt */
 	FLASH_EVICTED_TIMEOUT,    /* a command needed a value that came too late */
 	FLASH_EVICTED_UNEXPECTED, /* a command needed a value that it had not asked for: a bug */
+
+	/* Why an item could not move. */
+	FLASH_EVICTED_SMALL,
+	FLASH_EVICTED_LARGE,
+	FLASH_EVICTED_KEY,    /* the tail of its key is too long */
+	FLASH_EVICTED_TYPE,   /* it is no string */
+	FLASH_EVICTED_POOL,   /* its pool stays in memory */
+	FLASH_EVICTED_IN_USE, /* it was locked or pinned */
 	FLASH_EVICTIONS
 };
 
@@ -67,13 +77,15 @@ struct store_flash {
 	char *(*read)(void *context, const struct flash_place *place);
 
 	void *context;
-	uint64_t id;                   /* of the file; not 0 */
 	uint32_t value_min, value_max; /* bytes */
+	uint32_t item_min;             /* bytes of the key and the value together */
 };
 
-/* Attaches FLASH, or no file if it is NULL, before other threads use the store. Evicts the stubs of a
- * memory file that belong to another file, and returns their number. */
-uint64_t store_flash_attach(struct store *st, const struct store_flash *flash);
+/* Attaches FLASH, or no file if it is NULL, before other threads use the store. IDS has the id of each
+ * flash_place.file, or 0 if there is no such file. Evicts the stubs of a memory file that belong to
+ * other files, and returns their number. */
+uint64_t store_flash_attach(
+    struct store *st, const struct store_flash *flash, const uint64_t ids[FLASH_FILES_MAX]);
 
 /* Whether the pool in SLOT moves values out. The thread has joined. */
 bool store_flash_serves(const struct store *st, unsigned slot);
@@ -89,6 +101,7 @@ struct store_flash_stats {
 
 struct store_flash_stats store_flash_stats(const struct store *st);
 uint64_t store_stubs_in(const struct store *st, unsigned slot);
+uint64_t store_bytes_in_file(const struct store *st, unsigned file);
 
 /* ---------------------------------------------------------------- under the stripe's lock */
 
@@ -106,6 +119,7 @@ void stub_of(struct stub *stub, const struct store_key *key, const struct store_
 
 void store_entry_evict_stub(struct store_entry *entry);
 void store_entry_miss_stub(struct store_entry *entry);
+void store_entry_pass_stub(struct store_entry *entry, const uint32_t *exptime);
 
 /* Precedes any use of the value of ENTRY. A stub is evicted, so that ENTRY finds no item. */
 static inline void
@@ -121,6 +135,15 @@ store_entry_read_value(struct store_entry *entry)
 {
 	if (entry->found && store_view_is_stub(&entry->view))
 		store_entry_miss_stub(entry);
+}
+
+/* The same for a command outside a transaction that changes at most the expiry. A stub stays, and
+ * gets *EXPTIME unless that is NULL. */
+static inline void
+store_entry_want_value(struct store_entry *entry, const uint32_t *exptime)
+{
+	if (entry->found && store_view_is_stub(&entry->view))
+		store_entry_pass_stub(entry, exptime);
 }
 
 /* ---------------------------------------------------------------- loading

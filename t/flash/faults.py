@@ -8,6 +8,7 @@ import contextlib
 import os
 import pathlib
 import signal
+import struct
 import sys
 import time
 
@@ -17,7 +18,7 @@ import restartable
 import testlib
 import voting
 from flash_checks import VALUE_SIZE, Model, directory, evictions, figures, keys, serve, wait_figure, wait_on_disk, wrap_ring
-from flash_disks import FAIL, HANG, LOSE, NO_AIO, FlashDisk
+from flash_disks import ALIGNED, FAIL, HANG, LOSE, NO_AIO, FlashDisk
 from forms import full_story
 from resp import Resp
 from ringctl_runner import run_ringctl
@@ -112,6 +113,13 @@ def reads_work_without_aio(disk, chance):
         assert figures(server)["reads"] >= len(COLD)
 
 
+def reads_are_aligned_as_statx_says(disk, chance):
+    """The start cannot learn the alignment from a trial, because btrfs accepts any read."""
+    with disk.reads(ALIGNED), filled(disk, chance) as (server, model):
+        model.expect(server, COLD[:100])
+        assert figures(server)["read_bytes"] % 4096 == 0 < figures(server)["reads"]
+
+
 def a_failed_read_evicts(disk, chance):
     with filled(disk, chance) as (server, model):
         assert is_healthy(server)
@@ -179,6 +187,23 @@ def a_slow_read_misses(disk, chance):
             model.values.update({COLD[0]: b"newer", COLD[1]: None, COLD[5]: None, COLD[6]: b"new"})
         wait_figure(server, "state", "ok")
         model.expect(server, COLD[:50])
+
+
+def a_hung_disk_keeps_touched_items(disk, chance):
+    """The reply is a miss, but the new expiry time counts."""
+    with filled(disk, chance) as (server, model), Resp(server.port) as r:
+        c, binary = server.connect(), server.connect()
+        with disk.reads(HANG):
+            assert c.ask(b"gat 5000 %s\r\n" % COLD[0]) == c.ask(b"gats 5000 %s\r\n" % COLD[1]) == b"END\r\n"
+            assert c.ask(b"mg %s v T5000\r\n" % COLD[2]) == c.ask(b"mg %s v R30\r\n" % COLD[4]) == b"EN\r\n"
+            binary.send(struct.pack(">BBHB3xI12xI", 0x80, 0x1d, len(COLD[3]), 4, 4 + len(COLD[3]), 5000) + COLD[3])
+            assert binary.exactly(24)[6:8] == b"\0\1"
+            assert c.ask(b"gat -1 %s\r\n" % COLD[5]) == b"END\r\n"
+            model.forget(COLD[5:6])
+        wait_figure(server, "state", "ok")
+        assert [4000 < r.call("TTL", key) <= 5000 for key in COLD[:5]] == [True] * 4 + [False]
+        model.expect(server, COLD[:10])
+        assert not evictions(server)
 
 
 def a_pause_is_no_timeout(disk, chance):
@@ -279,7 +304,7 @@ def hung_writes_evict(disk, chance):
 STORIES = [random_bytes_are_misses, a_file_of_noise_is_reused, a_truncated_file_is_misses, lost_writes_are_misses, reads_work_without_aio,
            a_failed_read_evicts, a_failed_read_costs_no_other_item, others_go_on_while_a_read_hangs, a_slow_read_misses, a_pause_is_no_timeout,
            it_stops_while_the_disk_hangs, a_hung_disk_causes_no_failover, failed_writes_evict, failed_writes_are_retried, hung_writes_evict,
-           the_cleaner_outlasts_a_failed_write]
+           the_cleaner_outlasts_a_failed_write, reads_are_aligned_as_statx_says, a_hung_disk_keeps_touched_items]
 
 
 @contextlib.contextmanager

@@ -138,8 +138,8 @@ def a_check_leaves_the_file_alone(path, _chance):
 
 
 def small_values_stay_in_memory(path, chance):
-    for options in (["--flash=%s/flash:32m" % path, "--flash-min=8000"], ["-o", "ext_path=%s/flash:32m,ext_item_size=8000" % path]):
-        with serve(path, *options, size=None) as server:
+    for option in (["--flash=%s/flash:32m" % path], ["-o", "ext_path=%s/flash:32m,ext_item_size=100" % path]):
+        with serve(path, *option, "--flash-min=8000", size=None) as server:
             model = Model(chance)
             model.write(server, keys(1300), size=7999)
             assert figures(server)["moved_items"] == 0 and evictions(server)
@@ -151,7 +151,7 @@ def small_values_stay_in_memory(path, chance):
 
 def ext_path_overwrites_a_file(path, chance):
     file = foreign_file(path)
-    with serve(path, "-o", "ext_path=%s:32m:default,ext_path=%s/second:32m,ext_threads=2" % (file, path), size=None) as server:
+    with serve(path, "-o", "ext_path=%s:32m:default,ext_threads=2" % file, size=None) as server:
         model = Model(chance)
         model.write(server, keys(1000))
         model.expect(server)

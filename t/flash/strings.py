@@ -86,7 +86,6 @@ def a_get_of_more_than_the_memory(path, chance):
 
 
 def large_values(path, chance):
-    """A value may take 1/64 of the file."""
     with serve(path, "-m", "16", "-I", "4m") as server:
         model = Model(chance)
         sizes = [2 * MIB, 2 * MIB - 1, MIB + 1, MIB, 600000, 300000]
@@ -94,8 +93,6 @@ def large_values(path, chance):
         model.append(server, [b"item:2", b"item:4"])
         model.expect(server)
         assert figures(server)["hits"] > 0 and not evictions(server), evictions(server)
-        model.write(server, keys(10, b"huge"), size=2 * MIB + 1)
-        assert model.misses(server, keys(10, b"huge"))
 
 
 def long_keys_and_metadata(path, chance):

@@ -7,6 +7,8 @@
  *	e   fails with EIO
  *	l   a write, except of the header, succeeds without reaching the file
  *	p   a read cannot use asynchronous I/O
+ *	s   succeeds at 25 MB/s, one call of the process at a time
+ *	a   statx reports no alignment, as on btrfs, and a read fails unless it is aligned to 4 KiB
  *
  * With any other byte the call succeeds. A call that begins to hang appends a byte to FILE.hangs.
  */
@@ -16,9 +18,12 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/aio_abi.h>
+#include <pthread.h>
 #include <stdarg.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -89,6 +94,16 @@ await_order(int fd, enum direction direction)
 	return order;
 }
 
+static void
+pace(size_t bytes)
+{
+	static pthread_mutex_t disk = PTHREAD_MUTEX_INITIALIZER;
+
+	(void)pthread_mutex_lock(&disk);
+	(void)usleep((useconds_t)(bytes / 25));
+	(void)pthread_mutex_unlock(&disk);
+}
+
 static int
 fail(int error)
 {
@@ -117,8 +132,13 @@ syscall(long sysno, ...)
 ssize_t
 pread64(int fd, void *buf, size_t nbytes, off64_t offset)
 {
-	if (await_order(fd, READS) == 'e')
+	const char order = await_order(fd, READS);
+
+	if (order == 'e' ||
+	    (order == 'a' && ((uintptr_t)buf | nbytes | (size_t)offset) % 4096 != 0))
 		return fail(EIO);
+	if (order == 's')
+		pace(nbytes);
 	return syscall(SYS_pread64, fd, buf, nbytes, offset);
 }
 
@@ -131,7 +151,19 @@ pwrite64(int fd, const void *buf, size_t n, off64_t offset)
 		return fail(EIO);
 	if (order == 'l' && offset > 0)
 		return (ssize_t)n;
+	if (order == 's')
+		pace(n);
 	return syscall(SYS_pwrite64, fd, buf, n, offset);
+}
+
+int
+statx(int dirfd, const char *restrict path, int flags, unsigned mask, struct statx *restrict buf)
+{
+	const int result = (int)syscall(SYS_statx, dirfd, path, flags, mask, buf);
+
+	if (result == 0 && present_order(dirfd, READS) == 'a')
+		buf->stx_mask &= ~STATX_DIOALIGN;
+	return result;
 }
 
 int

@@ -181,7 +181,7 @@ SETTING(strict, BOOL, OWNSUB, ACTS, 0, "strict", false, 0, 0, "", NULL, NULL,
     "close the connection if an error leaves a data block unread; by default the data is parsed as commands, as in memcached")
 
 SETTING(ext_path, LIST, SUB, ACTS, 0, "ext_path", NULL, 0, 0, "file:size", NULL, NULL,
-    "like --flash, but it overwrites any file, and is ignored with a warning if it cannot work. Only the first file counts")
+    "like --flash, but it overwrites any file, and is ignored with a warning if it cannot work. Repeat it for several files")
 SETTING(ext_page_size, U32, SUB, UNNAMED, 0, "ext_page_size", 64, 0, INT32_MAX, "megabytes", NULL,
     NULL, "page size of external storage")
 SETTING(ext_wbuf_size, U32, SUB, UNNAMED, 0, "ext_wbuf_size", 4, 0, INT32_MAX, "megabytes", NULL,
@@ -191,7 +191,7 @@ SETTING(ext_threads, U32, SUB, UNNAMED, 0, "ext_threads", 1, 0, INT32_MAX, "thre
 SETTING(ext_io_depth, U32, SUB, UNNAMED, 0, "ext_io_depth", 1, 0, INT32_MAX, "requests", NULL, NULL,
     "I/O queue depth of external storage")
 SETTING(ext_item_size, U32, SUB, ACTS, 0, "ext_item_size", 512, 0, INT32_MAX, "bytes", NULL,
-    NULL, "if it is given with ext_path, it sets --flash-min")
+    NULL, "with ext_path, items of about this size and more move to flash, unless --flash-min is given")
 SETTING(ext_item_age, U32, SUB, UNNAMED, 0, "ext_item_age", UINT32_MAX, 0, UINT32_MAX, "seconds",
     NULL, NULL, "items idle for longer go to external storage")
 SETTING(ext_low_ttl, U32, SUB, UNNAMED, 0, "ext_low_ttl", 0, 0, UINT32_MAX, "seconds", NULL, NULL,
@@ -317,12 +317,12 @@ SETTING(eviction_samples, U32, OWN, ACTS, 0, "eviction-samples", 5, 1, 64, "item
 SETTING(compress, BOOL, OWN, ACTS, 0, "compress", false, 0, 0, "", "compress", NULL,
     "compress strings of 128 bytes to 64 KiB in memory, unless they are read often. Clients see plain values. A pool's own setting overrides this option")
 SETTING(flash, STRING, OWN, ACTS, 0, "flash", NULL, 0, 0, "file:size", "flash", NULL,
-    "move cold strings to this file on a local SSD instead of evicting them, as in /ssd/cache:100g. Keys stay in memory, and take "
+    "move cold strings to this file on a local SSD instead of evicting them, as in /ssd/cache:100g. Separate several files with commas. Keys stay in memory, and take "
     "about 60 bytes plus their length. The value off also overrides -o ext_path")
 SETTING(flash_min, SIZE, OWN, ACTS, 0, "flash-min", 1024, 64, 8 * MIB, "bytes", "flash_min", NULL,
     "the smallest value that moves to flash")
 SETTING(flash_write_rate, SIZE, OWN, ACTS, 0, "flash-write-rate", 0, 0, MIB * MIB, "bytes", "flash_write_rate", NULL,
-    "write at most this much per second to flash, such as 50m, to limit the wear of the disk. Further items are evicted. 0 sets no limit")
+    "write at most this much per second to each flash file, such as 50m, to limit the wear of the disk. Further items are evicted. 0 sets no limit")
 SETTING(balance, BALANCE, OWN, ACTS, 0, "balance", STORE_BALANCE_HITS, 0, 0, "goal", "balance",
     NULL, "what to optimize when rebalancing memory between slab classes")
 SETTING(promote_hits, U32, OWN, ACTS, 0, "promote-hits", 1, 1, 3, "hits", "promote_hits", NULL,
