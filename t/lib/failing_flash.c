@@ -8,7 +8,8 @@
  *	l   a write, except of the header, succeeds without reaching the file
  *	p   a read cannot use asynchronous I/O
  *	s   succeeds at 25 MB/s, one call of the process at a time
- *	a   statx reports no alignment, as on btrfs, and a read fails unless it is aligned to 4 KiB
+ *	a   as on btrfs, statx reports no alignment. A read that btrfs would serve through the page cache
+ *	    succeeds, but counts like a hang
  *
  * With any other byte the call succeeds. A call that begins to hang appends a byte to FILE.hangs.
  */
@@ -20,9 +21,11 @@
 #include <linux/aio_abi.h>
 #include <pthread.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -104,6 +107,19 @@ pace(size_t bytes)
 	(void)pthread_mutex_unlock(&disk);
 }
 
+static bool
+is_direct_on_btrfs(char *buffer, size_t size, off64_t offset)
+{
+	const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+	unsigned char is_resident = 1;
+
+	if (((uintptr_t)buffer | size | (size_t)offset) % 4096 != 0)
+		return false;
+	for (char *at = buffer; at < buffer + size && (is_resident & 1); at += page)
+		(void)mincore(at - (uintptr_t)at % page, 1, &is_resident);
+	return is_resident & 1;
+}
+
 static int
 fail(int error)
 {
@@ -134,9 +150,10 @@ pread64(int fd, void *buf, size_t nbytes, off64_t offset)
 {
 	const char order = await_order(fd, READS);
 
-	if (order == 'e' ||
-	    (order == 'a' && ((uintptr_t)buf | nbytes | (size_t)offset) % 4096 != 0))
+	if (order == 'e')
 		return fail(EIO);
+	if (order == 'a' && !is_direct_on_btrfs(buf, nbytes, offset))
+		count_hang(fd);
 	if (order == 's')
 		pace(nbytes);
 	return syscall(SYS_pread64, fd, buf, nbytes, offset);

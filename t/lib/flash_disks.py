@@ -10,7 +10,7 @@ The server reads the newest values from its write buffer, which holds a quarter 
 import contextlib
 import pathlib
 
-HANG, FAIL, LOSE, NO_AIO, SLOW, ALIGNED, WORK = b"h", b"e", b"l", b"p", b"s", b"a", b"-"
+HANG, FAIL, LOSE, NO_AIO, SLOW, BTRFS, WORK = b"h", b"e", b"l", b"p", b"s", b"a", b"-"
 
 
 class FlashDisk:
