@@ -1,5 +1,6 @@
 noinst_LIBRARIES += auth/libauth.a
 auth_libauth_a_SOURCES = \
+	auth/absent.c auth/absent.h \
 	auth/acl.c auth/acl.h \
 	auth/acl_file.c auth/acl_file.h \
 	auth/acl_selector.c auth/acl_selector.h \

@@ -177,6 +177,7 @@ put_into_effect(struct logins *l, struct user_list *list, const char *path)
 	lock_release(&l->lock);
 	if (old != NULL && (old->version > 0) == (list->version > 0))
 		user_changes_log(&old->users, &list->users, path, list->version);
+	user_changes_log_absent(old != NULL ? &old->users : NULL, &list->users);
 	logins_release(l, &old);
 }
 

@@ -2,7 +2,9 @@
 #include "server/core/user_changes.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
+#include "auth/absent.h"
 #include "auth/password.h"
 #include "auth/selector.h"
 #include "base/log.h"
@@ -164,5 +166,24 @@ user_changes_log(
 		while (b < before->count && (order = user_name_order(old[b].name, new[a].name)) < 0)
 			b++;
 		log_user(order == 0 ? &old[b] : NULL, &new[a], &origin);
+	}
+}
+
+void
+user_changes_log_absent(const struct users *before, const struct users *after)
+{
+	for (const struct user *u = after->list; u < after->list + after->count; u++) {
+		const struct user *old = before != NULL ? users_find(before, u->name) : NULL;
+		struct buffer rules = {0};
+
+		if (u->is_implied || (old != NULL && slice_equal(old->rules, u->rules)))
+			continue;
+		absent_append_rules(after, u, &rules);
+		if (rules.len > 0)
+			log_notice(
+			    "these ACL rules of user %.*s have no effect, because Ringcache lacks their commands:%.*s",
+			    (int)u->name.len, u->name.ptr, (int)MIN(rules.len, RIGHTS_MAX),
+			    rules.data);
+		buffer_fini(&rules);
 	}
 }

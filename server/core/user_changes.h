@@ -10,4 +10,8 @@
 void user_changes_log(
     const struct users *before, const struct users *after, const char *path, uint64_t version);
 
+/* Logs a notice for each user whose rules are new in AFTER, and have a name of auth/absent.h. BEFORE
+ * is NULL at the start. Any thread. */
+void user_changes_log_absent(const struct users *before, const struct users *after);
+
 #endif

@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import hashlib
 import os
+import re
 import shlex
 import signal
 import struct
@@ -20,7 +21,7 @@ import web  # noqa: E402
 from certificates import Certificates  # noqa: E402
 from forms import full_test, sized  # noqa: E402
 from resp import Error, Resp, encode  # noqa: E402
-from testlib import Connection, Server, environment_with, free_ports, ringcached_path, wait_for  # noqa: E402
+from testlib import Connection, Server, environment_with, free_ports, ringcached_path, run, wait_for  # noqa: E402
 
 NO_AUTH = "NOAUTH Authentication required."
 ALL = "~* &* +@all"
@@ -411,6 +412,37 @@ class Own(Case):
                                    ("ACL SETUSER default nopass", b"-DENIED")):
                 self.do(admin, line)
                 self.assertEqual(remote_reply(), expected)
+
+    def test_rules_may_name_what_only_redis_8_has(self):
+        def wait_notice(user, rules):
+            self.server.wait_output(f"ACL rules of user {user} have no effect, because Ringcache lacks their commands: {rules}\n")
+
+        rules = "-xdelex -@bloom +@search +json.get -ft.config|set -hotkeys|get"
+        self.acl.write_text(f"user default on nopass {ALL}\nuser app on >pw {ALL} {rules.upper()} -del (~x +vadd)\nuser none on >pw ~* +@json +delex\n")
+        for _ in "start", "restart":
+            with self.serve("--aclfile users.acl"):
+                wait_notice("app", rules + " +vadd")
+                admin, app = self.client(), self.client("app", "pw")
+                self.do(app, "SET k v")
+                self.assert_error(ask(app, "XDELEX k IDS 1 1"), "unknown command")
+                for c in app, self.client("none", "pw"):
+                    self.assert_error(ask(c, "DEL k"), "NOPERM")
+                for rule in "-xdelexx", "-@blom", "+json.gett", "+json", "-hotkeys|gett", "+hotkeys|gett", "+@bloom|x", "-xdelex|k", "+ft.config|", "-":
+                    self.assert_error(ask(admin, f"ACL SETUSER app '{rule}'"), "Error in ACL SETUSER modifier")
+                self.do(admin, "ACL SETUSER new +@all -ts.add +xackdel|k", "ACL SAVE", "ACL LOAD")
+                wait_notice("new", "-ts.add +xackdel|k")
+                self.assertIn(f"+@all {rules} -del (~x ", self.acl.read_text())
+                self.assertIn(f"+@all {rules} -del".encode(), ask(admin, "ACL GETUSER app"))
+                self.assertEqual(self.server.output().count("ACL rules of user app "), 1)
+        self.conf.write_text(f"user default on nopass {ALL} -@timeseries\nrename-command FT.DROPINDEX \"\"\n")
+        with self.serve("redis.conf"):
+            wait_notice("default", "-@timeseries")
+            absent = re.findall(r"[^ ]+", "".join(re.findall(r'^\t"(.*)"', Path(__file__).resolve().parents[2].joinpath("auth/absent.c").read_text(), re.M)))
+            self.assertIn("xdelex", absent)
+            self.assertEqual(set(absent) & {name.decode() for name in ask(self.client(), "COMMAND LIST")}, set())
+        self.conf.write_text("user app on -xdelexx\n")
+        status, errors = run(str(self.conf), "--bind", "127.0.0.1", "--port", str(self.port), program=str(self.program))
+        self.assertTrue(status != 0 and '"-xdelexx" names no command' in errors, errors)
 
     def test_other_servers_refuse(self):
         with Server("--profile=redis") as server, Resp(server.port) as c:

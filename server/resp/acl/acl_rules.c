@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <strings.h>
 
+#include "auth/absent.h"
 #include "proto/resp/table.h"
 #include "server/command/authorize.h"
 #include "server/command/command.h"
@@ -52,7 +53,7 @@ static const struct {
 	"config|help latency|help module|help pubsub|help slowlog|help"},
 };
 
-/* Commands of Redis and Valkey that a rule may name even if this server lacks them. */
+/* Commands of Redis and Valkey that a rule may name without a notice, unlike those of absent.h. */
 #define OTHER_COMMANDS                                                                              \
 	"client|capa client|import-source cluster "                                                 \
 	"clusterscan commandlog config|rewrite debug failover hgetdel hgetex hsetex latency|graph " \
@@ -204,17 +205,23 @@ resp_acl_is_command(struct slice name)
 	return !slice_has_prefix(name, "@") && !has_bar(name) && is_known(name);
 }
 
+/* Whether a rule may allow one first argument of the command NAME. */
+static bool
+takes_first_argument(struct slice name)
+{
+	const unsigned op = resp_acl_find(name);
+
+	return op != RESP_OP_NONE ? !(resp_row(op)->flags & RESP_CONTAINER) : absent_is_plain(name);
+}
+
 const char *
 resp_acl_check_rule(struct slice rule)
 {
 	struct slice rest = slice_of(rule.ptr + 1, rule.len - 1);
-	unsigned op;
 
-	if (is_known(rest))
+	if (is_known(rest) || absent_has(rest))
 		return NULL;
-	op = resp_acl_find(slice_take_until(&rest, '|'));
-	if (op == RESP_OP_NONE || (resp_row(op)->flags & RESP_CONTAINER) || rest.len == 0 ||
-	    has_bar(rest))
+	if (!takes_first_argument(slice_take_until(&rest, '|')) || rest.len == 0 || has_bar(rest))
 		return "names no command, subcommand or category; correct or remove the rule";
 	if (rule.ptr[0] == '-')
 		return "cannot forbid a first argument; forbid the command, and allow the other arguments with +";

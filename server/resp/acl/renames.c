@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "auth/absent.h"
 #include "proto/resp/table.h"
 #include "server/resp/acl/acl.h"
 
@@ -37,6 +38,12 @@ find_new(const struct buffer *renames, const char *name)
 }
 
 static bool
+is_absent_command(const char *name)
+{
+	return strpbrk(name, "@|") == NULL && absent_has(slice_of_string(name));
+}
+
+static bool
 add_first(struct acl *acl, const char *from, const char *to, char *problem)
 {
 	const struct acl_rename *earlier = find_original(&acl->renames, slice_of_string(from));
@@ -47,7 +54,7 @@ add_first(struct acl *acl, const char *from, const char *to, char *problem)
 	if (earlier != NULL)
 		return acl_refuse(
 		    problem, "rename-command: an earlier line has renamed or disabled %s", from);
-	if (!resp_acl_is_command(slice_of_string(from)))
+	if (!resp_acl_is_command(slice_of_string(from)) && !is_absent_command(from))
 		return acl_refuse(problem, "rename-command: there is no command \"%.40s\"", from);
 	if (strcmp(from, to) == 0)
 		return true;
