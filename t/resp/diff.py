@@ -16,7 +16,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 from diff_commands import CLIENTS, SCAN_ALL, SUBSCRIBER, SWAP_DUMPS, Round
-from diff_replies import DIFFERENCES, Context, same, same_pushes
+from diff_replies import DIFFERENCES, PROGRESS_FIELDS, Context, changes_counts, same, same_pushes
 from diff_structures import TYPES
 from forms import sized
 
@@ -39,7 +39,7 @@ class Reference(testlib.Server):
                          program=program, listen=False, user=None, verbose=0)
         self.port = port
         version = testlib.run("--version", program=program)[1]
-        self.is_valkey, self.is_7_2 = "Valkey" in version, "v=7.2." in version
+        self.is_valkey, self.is_7_2, self.is_8 = "Valkey" in version, "v=7.2." in version, "Redis server v=8." in version
         self.wait_output("Ready to accept")
 
     def command(self):
@@ -98,6 +98,7 @@ class Run:
     def __init__(self, reference, ports, exact_times):
         self.pairs = [(Client(reference.port), Client(port)) for port, _ in zip(itertools.cycle(ports), range(CLIENTS + 1))]
         self.ports = ports
+        self.is_8 = reference.is_8
         self.queued = [[] for _ in self.pairs]
         self.context = Context(reference.is_valkey, exact_times)
         self.began = time.monotonic()
@@ -131,6 +132,8 @@ class Run:
 
     def compare(self, number, command, theirs, ours):
         self.context.elapsed = time.monotonic() - self.began
+        if not self.is_8 and changes_counts(command):
+            self.context.ignored = PROGRESS_FIELDS
         queued, name = self.queued[number], command[0].upper()
         if name == b"EXEC" and theirs[0] == ours[0] == b"*" and theirs[1] and len(theirs[1]) == len(ours[1] or ()):
             is_same = all(same(*parts, self.context) for parts in zip(queued, theirs[1], ours[1]))

@@ -22,6 +22,13 @@ DIFFERENCES = {
 
 NAME_SHOWN = 128  # an error message cuts longer names
 UNCOMPARED_FIELDS = (b"radix-tree-keys", b"radix-tree-nodes", b"idle", b"inactive", b"seen-time", b"active-time")
+PROGRESS_FIELDS = {b"entries-read", b"lag"}
+
+
+def changes_counts(command):
+    """Whether COMMAND removes messages or sets a stream's counts. After that, only Redis 8 has our PROGRESS_FIELDS."""
+    words = {word.upper() for word in command}
+    return bool(words & {b"XDEL", b"XTRIM", b"XSETID", b"ENTRIESREAD"} or b"XADD" in words and words & {b"MAXLEN", b"MINID"})
 
 
 class Context:
@@ -31,6 +38,7 @@ class Context:
         self.is_valkey = is_valkey
         self.exact_times = exact_times  # Unix milliseconds that must come back unchanged
         self.elapsed = 0.0              # seconds since the first expiry can have been set
+        self.ignored = set()            # further fields of XINFO
 
 
 def same_time(unit):
@@ -110,20 +118,20 @@ def same_shape(command, theirs, ours, context):
     return same_type(command, theirs, ours, context)
 
 
-def timeless(reply):
-    """A reply about a stream, without times, and without the fields that describe Redis' memory."""
+def timeless(reply, ignored):
+    """A reply about a stream, without times, the fields that describe Redis' memory, and those IGNORED."""
     kind, content = reply
     if not isinstance(content, tuple):
         return reply
     if content[:1] in (((b"$", b"name"),), ((b"$", b"length"),)):
-        return kind, [(name, timeless(value)) for name, value in pairs(content) if name[1] not in UNCOMPARED_FIELDS]
+        return kind, [(name, timeless(value, ignored)) for name, value in pairs(content) if name[1] not in (*UNCOMPARED_FIELDS, *ignored)]
     if [part[0] for part in content[-3:]] == [b"$", b":", b":"]:  # a pending message ends with its time and its deliveries
         return kind, content[:-2] + content[-1:]
-    return kind, [timeless(part) for part in content]
+    return kind, [timeless(part, ignored) for part in content]
 
 
 def same_timeless(command, theirs, ours, context):
-    return timeless(theirs) == timeless(ours)
+    return timeless(theirs, context.ignored) == timeless(ours, context.ignored)
 
 
 def same_script(command, theirs, ours, context):

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Random stream commands get the same replies as from Redis 7.0 or Valkey 7.2, on one node and through a cluster.
+"""Random stream commands get the same replies as from Redis 7.0, Redis 8.12 or Valkey 7.2, on one node and through a cluster.
 
     stream_diff.py --rounds 500 [--only standalone|cluster] [--reference PROGRAM]
 """
@@ -12,6 +12,7 @@ import sys
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", name) for name in ("lib", "resp")]
 import testlib
 from diff import Client, Reference, short
+from diff_replies import PROGRESS_FIELDS, changes_counts
 from forms import sized
 
 ROUND_COMMANDS = 600
@@ -42,8 +43,10 @@ WORDS = {
     "length": ["0", "9", "30", "50", "300"], "idle": ["0", "-1", "5000000"],
 }
 NONSENSE = ["", "x", "-", "+", "(", "(-", "(0-0", "(%d-%d" % (TOP, TOP), "1-", "-1", "1-2-3", "1-2-*", str(TOP + 1), "$", ">", "COUNT", "MINID"]
-UNCOMPARED = {b"radix-tree-keys", b"radix-tree-nodes", b"seen-time", b"idle"}
+UNCOMPARED = {b"radix-tree-keys", b"radix-tree-nodes", b"seen-time", b"idle",
+              b"idmp-duration", b"idmp-maxsize", b"pids-tracked", b"iids-tracked", b"iids-added", b"iids-duplicates", b"nacked-count"}
 NEW_IN_7_2 = {b"active-time", b"inactive"}
+INTACT = b"c"  # Before Redis 8, the progress of groups is compared for this key only, which gets no command that changes_counts.
 
 
 class Commands:
@@ -73,19 +76,21 @@ class Commands:
         return [word.encode() for word in words]
 
 
-def comparable(reply, is_old):
-    """REPLY without times, and without what Redis 7.0 (IS_OLD) does differently."""
+def comparable(reply, is_old, ignored):
+    """REPLY without times, the fields IGNORED, and what Redis 7.0 (IS_OLD) does differently."""
     kind, content = reply
-    if kind == b"-" and is_old:
+    if kind == b"-" and not is_old:
+        return kind, content.replace(b"an ID, '+', or", b"an ID or")  # Redis 8
+    if kind == b"-":
         return kind, re.sub(rb"(Unbalanced).*|Elements are too large.*|The ID specified in XADD is equal.*", rb"\1", content)
     if not isinstance(content, tuple):
         return reply
-    parts = [comparable(part, is_old) for part in content]
+    parts = [comparable(part, is_old, ignored) for part in content]
     if len(parts) > 2 and parts[-1][0] == parts[-2][0] == b":":  # a pending entry
         parts[-2] = (b":", b"old" if int(parts[-2][1]) >= 9000000 else b"new")
     if parts and parts[0][1] in (b"name", b"length"):
         pairs = [(name, b"%d" % (value[1] == b"-1") if name in NEW_IN_7_2 else value) for (_, name), value in zip(parts[::2], parts[1::2])]
-        parts = [(name, value) for name, value in pairs if name not in UNCOMPARED | (NEW_IN_7_2 if is_old else set())]
+        parts = [(name, value) for name, value in pairs if name not in UNCOMPARED | ignored | (NEW_IN_7_2 if is_old else set())]
     return kind, tuple(parts)
 
 
@@ -106,17 +111,19 @@ def create_consumer(theirs, words):
             theirs.call(b"XGROUP", b"CREATECONSUMER", key, *words[2:4])
 
 
-def check_dumps(theirs, ours, key):
+def check_dumps(theirs, ours, key, ignored):
     """Each server restores the other's stream. Our payloads have the format of Redis 7.0."""
     for source, target in ((theirs, ours), (ours, theirs)):
         assert target.call(b"RESTORE", b"copy", b"0", source.call(b"DUMP", key)[1], b"REPLACE") == (b"+", b"OK")
-        a, b = (comparable(client.call(b"XINFO", b"STREAM", name, b"FULL", b"COUNT", b"0"), True) for client, name in ((source, key), (target, b"copy")))
+        a, b = (comparable(client.call(b"XINFO", b"STREAM", name, b"FULL", b"COUNT", b"0"), True, ignored)
+                for client, name in ((source, key), (target, b"copy")))
         assert a == b, difference(a, b)
 
 
 def play(ports, reference, arguments):
     theirs, ours = Client(reference.port), [Client(port) for port in ports]
     is_old = b"redis_version:7.0." in theirs.call(b"INFO", b"server")[1]
+    progress = set() if reference.is_8 else PROGRESS_FIELDS
     for number in range(arguments.rounds):
         for client in (theirs, *ours):
             for words in ((b"HELLO", b"%d" % (2 + number % 2)), (b"FLUSHALL",), (b"SET", b"string", b"v")):
@@ -126,12 +133,15 @@ def play(ports, reference, arguments):
             words = commands.next()
             if is_old and words[0] in (b"XREAD", b"XREADGROUP") and b"+" in words:  # an ID since Redis 7.4
                 continue
-            expected, got = (comparable(client.call(*words), is_old) for client in (theirs, arguments.chance.choice(ours)))
+            if progress and INTACT in words and changes_counts(words):
+                continue
+            ignored = set() if INTACT in words else progress
+            expected, got = (comparable(client.call(*words), is_old, ignored) for client in (theirs, arguments.chance.choice(ours)))
             assert expected == got, "round %d: %s\n%s" % (number, short(words), difference(expected, got))
             if is_old and got[0] != b"-":
                 create_consumer(theirs, words)
         for key in (b"a", b"b", b"c"):
-            check_dumps(theirs, ours[0], key)
+            check_dumps(theirs, ours[0], key, set() if key == INTACT else progress & {b"lag"})
 
 
 def standalone(server, _, reference, arguments):

@@ -156,10 +156,7 @@ deliver_new(struct collection *k, struct delivery *d)
 		const struct stream_id id = stream_id_at(&k->s, rank);
 
 		stream_reply_message(k, rank);
-		d->group.entries_read = stream_count_holds(&meta, &d->group, id)
-		    ? (int64_t)((uint64_t)d->group.entries_read + 1)
-		    : stream_position(&meta, id);
-		d->group.last_id = id;
+		stream_advance(&meta, &d->group, id);
 		if (!d->read.is_noack)
 			stream_put_pending(&k->s, d->group.number,
 			    &(struct stream_pending){id, d->consumer.number, d->now, 1});

@@ -50,14 +50,13 @@ begin_named(struct collection *k, size_t fields, uint32_t rank)
 static void
 progress_fields(struct conn *c, const struct stream_meta *meta, const struct stream_group *group)
 {
-	int64_t position = group->entries_read;
+	int64_t lag;
+	const bool has_lag = stream_lag(meta, group, &lag);
 
 	id_field(c, "last-delivered-id", group->last_id);
-	optional_field(c, "entries-read", position != STREAM_UNKNOWN, position);
-	if (meta->entries_added == 0 || !stream_count_holds(meta, group, group->last_id))
-		position = stream_position(meta, group->last_id);
-	optional_field(c, "lag", position != STREAM_UNKNOWN,
-	    (int64_t)(meta->entries_added - (uint64_t)position));
+	optional_field(
+	    c, "entries-read", group->entries_read != STREAM_UNKNOWN, group->entries_read);
+	optional_field(c, "lag", has_lag, lag);
 }
 
 static void

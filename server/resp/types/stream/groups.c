@@ -57,7 +57,8 @@ static void
 create_body(struct collection *k, void *state)
 {
 	const struct options *o = state;
-	struct stream_group group = {.entries_read = o->entries_read};
+	const struct stream_meta meta = stream_meta(&k->s);
+	struct stream_group group = {.entries_read = stream_limit_count(&meta, o->entries_read)};
 
 	if ((!o->makes_stream && !must_exist(k)) || !last_id_arg(k, true, &group.last_id))
 		return;
@@ -83,12 +84,13 @@ static void
 setid_body(struct collection *k, void *state)
 {
 	const struct options *o = state;
+	const struct stream_meta meta = stream_meta(&k->s);
 	struct stream_group group;
 
 	if (!must_exist(k) || !stream_group_arg(k, &group) ||
 	    !last_id_arg(k, false, &group.last_id))
 		return;
-	group.entries_read = o->entries_read;
+	group.entries_read = stream_limit_count(&meta, o->entries_read);
 	stream_put_group(&k->s, k->call->argv[GROUP], &group);
 	resp_ok(k->conn);
 }

@@ -309,12 +309,16 @@ setid_body(struct collection *k, void *state)
 		resp_error(k->conn,
 		    "ERR The entries_added specified in XSETID is smaller than the target stream length");
 	} else {
+		const bool lowers = to->added >= 0 && (uint64_t)to->added < meta.entries_added;
+
 		meta.last_id = to->last;
 		if (to->added >= 0)
 			meta.entries_added = (uint64_t)to->added;
 		if (!stream_id_equal(to->max_deleted, STREAM_ID_MIN))
 			meta.max_deleted_id = to->max_deleted;
 		stream_put_meta(&k->s, &meta);
+		if (lowers)
+			stream_limit_groups(&k->s, &meta);
 		resp_ok(k->conn);
 	}
 }

@@ -362,16 +362,25 @@ stream_find_group(struct structure *s, struct slice name, struct stream_group *g
 	return true;
 }
 
-void
-stream_put_group(struct structure *s, struct slice name, struct stream_group *group)
+static struct code
+encode_group(const struct stream_group *group)
 {
 	struct code value = {0};
 
-	if (group->number == 0)
-		group->number = next_serial(s);
 	add_number(&value, group->number);
 	add_id(&value, group->last_id);
 	add_number(&value, (uint64_t)group->entries_read);
+	return value;
+}
+
+void
+stream_put_group(struct structure *s, struct slice name, struct stream_group *group)
+{
+	struct code value;
+
+	if (group->number == 0)
+		group->number = next_serial(s);
+	value = encode_group(group);
 	put(s, key_of_section(GROUPS), name, bytes_of(&value));
 }
 
@@ -577,13 +586,68 @@ stream_position(const struct stream_meta *meta, struct stream_id id)
 		return (int64_t)meta->entries_added;
 	if (has_gap(meta) || stream_id_less(meta->first_id, id))
 		return STREAM_UNKNOWN;
+	if (!stream_id_equal(id, STREAM_ID_MIN) && stream_id_less(id, meta->max_deleted_id))
+		return STREAM_UNKNOWN;
 	return (int64_t)(meta->entries_added - meta->length + stream_id_equal(id, meta->first_id));
 }
 
-bool
-stream_count_holds(
-    const struct stream_meta *meta, const struct stream_group *group, struct stream_id id)
+/* Whether GROUP has a count of read entries, which no XDEL from its last ID on has spoiled. */
+static bool
+count_holds(const struct stream_meta *meta, const struct stream_group *group)
 {
 	return group->entries_read != STREAM_UNKNOWN &&
-	    (!has_gap(meta) || stream_id_less(meta->max_deleted_id, id));
+	    (stream_id_equal(meta->max_deleted_id, STREAM_ID_MIN) ||
+		stream_id_less(meta->max_deleted_id, group->last_id));
+}
+
+void
+stream_advance(const struct stream_meta *meta, struct stream_group *group, struct stream_id id)
+{
+	if (count_holds(meta, group) && !stream_id_less(group->last_id, meta->first_id))
+		group->entries_read = (int64_t)((uint64_t)group->entries_read + 1);
+	else
+		group->entries_read = stream_position(meta, id);
+	group->last_id = id;
+}
+
+bool
+stream_lag(const struct stream_meta *meta, const struct stream_group *group, int64_t *lag)
+{
+	int64_t position = group->entries_read;
+
+	if (meta->length == 0 ||
+	    (stream_id_less(group->last_id, meta->first_id) && !has_gap(meta))) {
+		*lag = meta->length;
+		return true;
+	}
+	if (!count_holds(meta, group))
+		position = stream_position(meta, group->last_id);
+	*lag = (int64_t)(meta->entries_added - (uint64_t)position);
+	return position != STREAM_UNKNOWN;
+}
+
+int64_t
+stream_limit_count(const struct stream_meta *meta, int64_t entries_read)
+{
+	if (entries_read != STREAM_UNKNOWN && (uint64_t)entries_read > meta->entries_added)
+		return (int64_t)meta->entries_added;
+	return entries_read;
+}
+
+void
+stream_limit_groups(struct structure *s, const struct stream_meta *meta)
+{
+	const struct stream_span groups = stream_groups(s);
+
+	for (uint32_t i = 0; i < groups.count && !structure_has_failed(s); i++) {
+		struct stream_group group = stream_group_at(s, groups.rank + i);
+		const int64_t limited = stream_limit_count(meta, group.entries_read);
+		struct code value;
+
+		if (limited == group.entries_read)
+			continue;
+		group.entries_read = limited;
+		value = encode_group(&group);
+		structure_set_value(s, groups.rank + i, bytes_of(&value));
+	}
 }

@@ -150,8 +150,17 @@ bool stream_remove_pending(struct structure *s, uint64_t group, struct stream_id
 /* How many messages were ever added up to ID, or STREAM_UNKNOWN. */
 int64_t stream_position(const struct stream_meta *meta, struct stream_id id);
 
-/* Whether GROUP has a count of read entries, which no deletion from ID on has spoiled. */
-bool stream_count_holds(
-    const struct stream_meta *meta, const struct stream_group *group, struct stream_id id);
+/* GROUP has got the message ID, which is its next one. This and the lag follow Redis 8. */
+void stream_advance(
+    const struct stream_meta *meta, struct stream_group *group, struct stream_id id);
+
+/* The messages that GROUP has yet to get. False if a deletion has made their number unknown. */
+bool stream_lag(const struct stream_meta *meta, const struct stream_group *group, int64_t *lag);
+
+/* Returns ENTRIES_READ, but no more than were ever added. */
+int64_t stream_limit_count(const struct stream_meta *meta, int64_t entries_read);
+
+/* Applies that limit to every group. */
+void stream_limit_groups(struct structure *s, const struct stream_meta *meta);
 
 #endif
