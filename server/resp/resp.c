@@ -93,17 +93,17 @@ progress_of(const struct conn *c, struct slice window)
 	return &c->session->progress;
 }
 
-/* On the other ports ASKING is unknown, and CLUSTER is one command whatever follows it. On these, a
+/* On the other ports, CLUSTER is one command whatever follows it. On those of Redis Cluster, a
  * subcommand without a row is also left to the executor of CLUSTER. */
 static void
 identify_for_port(const struct conn *c, struct command *cmd)
 {
 	const unsigned named = cmd->resp.named;
 
-	if (named == RESP_OP_NONE)
+	if (named == RESP_OP_NONE || named == OP_RESP_ASKING)
 		return;
 	if (resp_row(named)->group == RESP_GROUP_CLUSTER && !resp_is_cluster_client(c)) {
-		cmd->resp.named = named == OP_RESP_ASKING ? RESP_OP_NONE : OP_RESP_CLUSTER;
+		cmd->resp.named = OP_RESP_CLUSTER;
 		cmd->op = OP_RESP_INVALID;
 	}
 	if (cmd->resp.named == OP_RESP_CLUSTER && cmd->resp.argc > 1)

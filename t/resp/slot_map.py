@@ -262,14 +262,16 @@ def tls_and_ipv6_addresses():
 
 
 def the_client_port_does_not_change():
-    with standalone("--scripts") as (server, _), Resp(server.port) as c:
+    with standalone("--scripts") as (server, ports), Resp(server.port) as c:
         requests = [["CLUSTER", *words.split()] for words in ("SLOTS", "NODES", "HELP", "KEYSLOT", "SLOTS x", "other")]
         assert c.pipeline(requests) == c.pipeline([["MULTI"], *requests, ["EXEC"]])[-1] == [DISABLED] * len(requests)
         assert c.call("CLUSTER") == "ERR wrong number of arguments for 'cluster' command"
-        assert c.call("ASKING") == "ERR unknown command 'ASKING', with args beginning with: "
+        assert c.call("ASKING") == DISABLED
         assert "not allowed from script" in c.call("EVAL", "return redis.call('cluster', 'slots')", 0)
-        assert c.call("COMMAND", "INFO", "cluster", "cluster|slots", "asking") == [[b"cluster", -2, [], 0, 0, 0, ["@slow"], [], [], []], None, None]
-        assert c.call("COMMAND", "LIST", "FILTERBY", "PATTERN", "cluster*") == [b"cluster"]
+        assert c.call("COMMAND", "INFO", "asking") == [[b"asking", 1, ["fast"], 0, 0, 0, ["@fast", "@connection"], [], [], []]]
+        with Resp(ports.cluster) as other:
+            for request in ["LIST"], ["COUNT"], ["DOCS", "asking", "cluster"], ["INFO", "cluster|slots"], ["GETKEYS", "asking"]:
+                assert c.call("COMMAND", *request) == other.call("COMMAND", *request)
         assert not any(entry[7] for entry in c.call("COMMAND"))
         assert c.call("CONFIG", "GET", "cluster-*") == [b"cluster-enabled", b"no"]
         assert c.call("ROLE") == [b"master", 0, []] and as_map(c.call("HELLO"))[b"mode"] == b"standalone"

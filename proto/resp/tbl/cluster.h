@@ -1,8 +1,8 @@
 /* proto/resp/tbl/cluster.h: commands of Redis Cluster clients. commands.h explains the columns.
  *
- * The rows of the group CLUSTER exist only on the cluster port and the replica port. */
+ * The rows of the group CLUSTER work only on the cluster port and the replica port. */
 
-RESP(ASKING, "asking", CLUSTER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, no_effect, 0, 0, 0,
+RESP(ASKING, "asking", CLUSTER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, asking, 0, 0, 0,
     "", "Has no effect, because no reply is ASK.")
 
 RESP(CLUSTER, "cluster", SERVER, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, cluster, 0, 0, 0,

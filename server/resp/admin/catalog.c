@@ -51,8 +51,7 @@ is_listed(const struct conn *c, unsigned op)
 {
 	if (c->session->port == PORT_SENTINEL)
 		return sentinel_offers(op);
-	return resp_is_public(op) &&
-	    (resp_row(op)->group != RESP_GROUP_CLUSTER || resp_is_cluster_client(c));
+	return resp_is_public(op);
 }
 
 /* Returns the command NAME, such as "get" or "client|id", or RESP_OP_NONE. */

@@ -10,6 +10,8 @@
 #include "server/resp/admin/tools.h"
 #include "server/resp/slots/map.h"
 
+#define DISABLED "ERR This instance has cluster support disabled"
+
 /* One step of a long reply copies so many bytes. */
 #define PIECE_BYTES ((size_t)64 << 10)
 
@@ -342,7 +344,7 @@ resp_exec_cluster(const struct resp_call *call)
 	struct conn *c = call->conn;
 
 	if (!resp_is_cluster_client(c))
-		resp_error(c, "ERR This instance has cluster support disabled");
+		resp_error(c, DISABLED);
 	else if (resp_word_is(name, "countkeysinslot") || resp_word_is(name, "getkeysinslot"))
 		resp_error(c,
 		    "ERR keys are not indexed by slot: use SCAN, or ringctl ring KEY to locate a key");
@@ -350,4 +352,13 @@ resp_exec_cluster(const struct resp_call *call)
 		resp_error(c,
 		    "ERR unknown subcommand '%.*s'. Try CLUSTER HELP, or use ringctl to manage the cluster.",
 		    resp_shown(name), name.ptr);
+}
+
+void
+resp_exec_asking(const struct resp_call *call)
+{
+	if (resp_is_cluster_client(call->conn))
+		resp_ok(call->conn);
+	else
+		resp_error(call->conn, DISABLED);
 }
