@@ -138,7 +138,8 @@ census_add(struct census *census, struct item *it)
 	if (key_name_is_hidden(slice_of(it->data, it->nkey)))
 		return;
 	db->keys += item_tally(it) != TALLY_NONE;
-	db->expiring += item_tally(it) == TALLY_EXPIRING;
+	db->expiring += (item_tally(it) & TALLY_EXPIRING) != 0;
+	db->expiring_hashes += (item_tally(it) & TALLY_EXPIRING_FIELDS) != 0;
 }
 
 static void
@@ -150,6 +151,7 @@ check_census(const struct store *st, const struct census *census)
 
 		ASSERT(counted.keys == census->keyspace[db].keys);
 		ASSERT(counted.expiring == census->keyspace[db].expiring);
+		ASSERT(counted.expiring_hashes == census->keyspace[db].expiring_hashes);
 	}
 }
 

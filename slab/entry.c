@@ -144,7 +144,7 @@ entry_set_expiry(struct store_entry *entry, uint32_t exptime, uint16_t ms)
 	stripe_change(entry->view.stripe);
 	item_set_expiry(it, exptime, ms);
 	item_note_expiry(st, entry->view.ref);
-	keyspace_count(st, it, before, tally_of(before == TALLY_NONE, exptime));
+	keyspace_count(st, it, before, item_tally_as(it, before == TALLY_NONE));
 	entry->view.exptime = item_expiry(it);
 	entry->view.ms = ms != 0 ? item_ms(it) : 0;
 	bump_relaxed(&thread_counters(st)->classes[queue_class_id(st, it)].touches, 1);
@@ -208,7 +208,7 @@ entry_renew(struct store_entry *entry, struct item *it, uint64_t version)
 
 	if (unlikely(item_is_copy(it))) {
 		item_count_copy(st, it, false);
-		keyspace_count(st, it, TALLY_NONE, tally_of(false, item_expiry(it)));
+		keyspace_count(st, it, TALLY_NONE, item_tally_as(it, false));
 	}
 	version_change(st, it, version);
 	item_set_copy(it, false);
@@ -255,7 +255,7 @@ store_entry_mark(struct store_entry *entry, uint8_t set, uint8_t clear, uint64_t
 	item_set_copy(it, entry->view.marks & STORE_COPY);
 	if (item_is_copy(it) != copy) {
 		item_count_copy(entry->store, it, !copy);
-		keyspace_count(entry->store, it, tally_of(copy, item_expiry(it)), item_tally(it));
+		keyspace_count(entry->store, it, item_tally_as(it, copy), item_tally(it));
 	}
 	entry->view.version = item_version(it);
 	if ((set | clear) & (uint8_t)~STORE_COPY) {
@@ -463,7 +463,7 @@ item_replace(struct store *st, uint32_t ref, uint32_t old, uint64_t hash, bool c
 	}
 	if (unlikely(copy))
 		item_count_copy(st, it, true);
-	keyspace_count(st, it, before, tally_of(copy, item_expiry(it)));
+	keyspace_count(st, it, before, item_tally_as(it, copy));
 	thread_count_link(st, c->id, bytes);
 	item_enqueue(st, c, update, old, old_class);
 }

@@ -70,7 +70,8 @@ s3fifo_spare(struct store *st, struct slab_class *c, uint32_t ref, bool main) RE
 		return false;
 	queue_remove(st, c, ref);
 	queue_push(st, c, ref, !waits);
-	store_relaxed(&it->heat, (uint8_t)((heat & HEAT_FETCHED) | (main ? hits - 1 : 0)));
+	store_relaxed(
+	    &it->heat, (uint8_t)((heat & HEAT_FETCHED) | (main ? MIN(hits, HITS_MAX) - 1 : 0)));
 	c->n.promotions += !main && !waits;
 	return true;
 }

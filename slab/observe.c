@@ -4,6 +4,9 @@
  * threads that are just calling it.
  */
 #include "slab/observe.h"
+
+#include <sys/param.h>
+
 #include "slab/index.h"
 #include "slab/queue.h"
 #include "slab/read.h"
@@ -229,6 +232,35 @@ store_warm(struct store *st, const struct store_key *key, uint8_t warmth)
 		heat = load_relaxed(&it->heat);
 		if (hits > (heat & HEAT_COUNT))
 			store_relaxed(&it->heat, (uint8_t)((heat & HEAT_FETCHED) | hits));
+	}
+	store_leave(&entry);
+}
+
+void
+store_set_age(struct store *st, const struct store_key *key, uint64_t seconds)
+{
+	struct store_entry entry;
+
+	store_enter(st, key, &entry);
+	if (entry.found)
+		store_relaxed(&item_at(st, entry.view.ref)->atime,
+		    (uint16_t)(load_relaxed(&st->now) - MIN(seconds, STORE_AGE_EXACT)));
+	store_leave(&entry);
+}
+
+/* Without HEAT_FETCHED, S3-FIFO would take the hits for overwrites. */
+void
+store_set_hits(struct store *st, const struct store_key *key, unsigned hits)
+{
+	struct store_entry entry;
+
+	store_enter(st, key, &entry);
+	if (entry.found) {
+		struct item *it = item_at(st, entry.view.ref);
+		const unsigned unread = item_is_lfu(st, it) ? LFU_NEW : 0;
+		const unsigned count = unread + MIN(hits, HEAT_COUNT - LFU_NEW);
+
+		store_relaxed(&it->heat, (uint8_t)(count | (hits > 0 ? HEAT_FETCHED : 0)));
 	}
 	store_leave(&entry);
 }

@@ -3,6 +3,9 @@
  * Counters never go back. A reset notes what they stand at, and each figure is the difference.
  */
 #include "slab/stats.h"
+
+#include <sys/param.h>
+
 #include "slab/class.h"
 #include "slab/compress/codec.h"
 #include "slab/quota/slot.h"
@@ -337,9 +340,9 @@ store_keyspace(const struct store *st, unsigned db)
 	ASSERT(db < KEY_DATABASES);
 	sum = thread_keyspace(st, db);
 	sum.keys = (int64_t)sum.keys < 0 ? 0 : sum.keys;
-	sum.expiring = (int64_t)sum.expiring < 0 ? 0 : sum.expiring;
-	if (sum.expiring > sum.keys)
-		sum.expiring = sum.keys;
+	sum.expiring = (int64_t)sum.expiring < 0 ? 0 : MIN(sum.expiring, sum.keys);
+	sum.expiring_hashes =
+	    (int64_t)sum.expiring_hashes < 0 ? 0 : MIN(sum.expiring_hashes, sum.keys);
 	return sum;
 }
 

@@ -43,6 +43,7 @@ void store_stats(struct store *st, struct store_stats *stats);
 /* The keys of one database, without STORE_COPY. A dead item counts until it is unlinked. */
 struct store_keyspace {
 	uint64_t keys, expiring;
+	uint64_t expiring_hashes; /* keys of the type STORE_EXPIRING_HASH */
 };
 struct store_keyspace store_keyspace(const struct store *st, unsigned db);
 
@@ -100,5 +101,11 @@ struct store_misses {
 	bool advises;
 };
 void store_misses(const struct store *st, struct store_misses *misses);
+
+/* For an item that comes from another server: set its store_view.age, to at most STORE_AGE_EXACT, or
+ * its store_view_hits, to at most 122. Observers are not told. The caller holds no stripe. */
+struct store_key;
+void store_set_age(struct store *st, const struct store_key *key, uint64_t seconds);
+void store_set_hits(struct store *st, const struct store_key *key, unsigned hits);
 
 #endif

@@ -237,7 +237,9 @@ thread_keyspace(const struct store *st, unsigned db)
 
 	if (key_db_is_high(db))
 		return (struct store_keyspace){load_relaxed(&st->high_keyspace[db].keys),
-		    load_relaxed(&st->high_keyspace[db].expiring)};
+		    load_relaxed(&st->high_keyspace[db].expiring),
+		    load_relaxed(&st->high_keyspace[db].expiring_hashes)};
 	return (struct store_keyspace){sum_of(st, at + offsetof(struct store_keyspace, keys)),
-	    sum_of(st, at + offsetof(struct store_keyspace, expiring))};
+	    sum_of(st, at + offsetof(struct store_keyspace, expiring)),
+	    sum_of(st, at + offsetof(struct store_keyspace, expiring_hashes))};
 }

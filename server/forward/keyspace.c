@@ -44,8 +44,26 @@
 
 /* ---------------------------------------------------------------- counts */
 
+/* Releases before 0.6.0 neither ask for the hashes whose fields expire, nor read the question. In the
+ * answer, these counts come last, each behind HASHES_OF plus the number of its database. */
+#define WITH_HASHES "h"
+#define HASHES_OF   (UINT64_C(1) << 32)
+
+static void
+append_hashes(const struct store *st, struct buffer *answer)
+{
+	for (unsigned db = 0; db < store_databases_end(st); db++) {
+		const uint64_t hashes = store_keyspace(st, db).expiring_hashes;
+
+		if (hashes == 0)
+			continue;
+		buffer_append_u64(answer, HASHES_OF + db);
+		buffer_append_u64(answer, hashes);
+	}
+}
+
 static bool
-answer_counts(struct worker *w, struct slice question UNUSED, struct buffer *answer)
+answer_counts(struct worker *w, struct slice question, struct buffer *answer)
 {
 	const bool has_keys = w->cluster == NULL || cluster_has_keys(w->cluster);
 
@@ -68,6 +86,8 @@ answer_counts(struct worker *w, struct slice question UNUSED, struct buffer *ans
 		buffer_append_u64(answer, count.keys);
 		buffer_append_u64(answer, count.expiring);
 	}
+	if (has_keys && slice_is(question, WITH_HASHES) && structure_due_is_possible(w->store))
+		append_hashes(w->store, answer);
 	return true;
 }
 
@@ -76,7 +96,7 @@ const struct survey_topic keyspace_counts_topic = {SURVEY_KEY_COUNTS, answer_cou
 void
 keyspace_ask_counts(struct survey *s, enum survey_mode mode)
 {
-	survey_ask(s, &keyspace_counts_topic, SLICE_LITERAL(""), SURVEY_EVERY_NODE, mode);
+	survey_ask(s, &keyspace_counts_topic, SLICE_LITERAL(WITH_HASHES), SURVEY_EVERY_NODE, mode);
 }
 
 static bool
@@ -89,6 +109,28 @@ merge_count(struct store_keyspace *sum, struct slice *answer)
 	sum->keys += keys;
 	sum->expiring += expiring;
 	return true;
+}
+
+static bool
+merge_hashes(struct store_keyspace *sum, struct slice *answer)
+{
+	uint64_t hashes;
+
+	if (!slice_take_u64(answer, &hashes))
+		return false;
+	sum->expiring_hashes += hashes;
+	return true;
+}
+
+/* NULL if there is no such database, or no memory. */
+static struct store_keyspace *
+count_of(struct keyspace_counts *sum, uint64_t db)
+{
+	if (db < KEY_LOW_DATABASES)
+		return &sum->low[db];
+	if (sum->high == NULL)
+		sum->high = calloc(KEY_DATABASES, sizeof(*sum->high));
+	return sum->high != NULL && db < KEY_DATABASES ? &sum->high[db] : NULL;
 }
 
 bool
@@ -105,10 +147,10 @@ keyspace_merge_counts(struct keyspace_counts *sum, struct slice answer)
 	if (slice_take_u64(&answer, &unsaved))
 		sum->unsaved += unsaved;
 	while (slice_take_u64(&answer, &db)) {
-		if (sum->high == NULL)
-			sum->high = calloc(KEY_DATABASES, sizeof(*sum->high));
-		if (sum->high == NULL || db >= KEY_DATABASES ||
-		    !merge_count(&sum->high[db], &answer))
+		const bool is_of_hashes = db >= HASHES_OF;
+		struct store_keyspace *count = count_of(sum, is_of_hashes ? db - HASHES_OF : db);
+
+		if (count == NULL || !(is_of_hashes ? merge_hashes : merge_count)(count, &answer))
 			return false;
 	}
 	return true;

@@ -6,6 +6,7 @@
 #include "slab/alloc.h"
 #include "slab/compact.h"
 #include "slab/entry.h"
+#include "slab/keyspace.h"
 #include "slab/large.h"
 #include "slab/maintenance.h"
 #include "slab/observe.h"
@@ -271,6 +272,16 @@ resize(struct structure *s, struct slab_class *c, uint32_t ref)
 }
 
 static void
+change_type(struct structure *s)
+{
+	struct item *it = s->entry.view.item;
+	const enum tally before = item_tally(it);
+
+	item_set_type(it, s->entry.view.type = s->type);
+	keyspace_count(s->store, it, before, item_tally(it));
+}
+
+static void
 update_item(struct structure *s)
 {
 	struct slab_class *c = queue_class(s->store, s->entry.view.item);
@@ -287,7 +298,7 @@ update_item(struct structure *s)
 	if (structure_has_nodes(s) && unlikely(s->state->tree.needs_home))
 		queue_move_tree(s->store, s->entry.view.ref, tree_home(&s->state->tree));
 	if (unlikely(s->entry.view.type != s->type))
-		item_set_type(s->entry.view.item, s->entry.view.type = s->type);
+		change_type(s);
 	entry_restamp(&s->entry, s->seqno, s->stamp.exptime, s->stamp.ms, s->stamp.marks);
 }
 

@@ -39,6 +39,7 @@ t_resp_test_script_shortcuts_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=frame_run_ahead 
 	-Wl,--wrap=room_for_key,--wrap=write_reserve_is_needed,--wrap=monitor_log_append
 endif
 SCRIPT_TESTS += t/resp/acl.py t/resp/acl_commands.py t/resp/acl_local.py t/resp/acl_matrix.py t/resp/scripts.py
+SCRIPT_TESTS += t/resp/key_reports.py
 SCRIPT_TESTS += t/resp/functions.py
 EXTRA_DIST += t/resp/diff_functions.py
 

@@ -35,7 +35,7 @@ Test(tools, info_has_the_sections_that_are_asked_for)
 	EXPECT_TEXT(s, "INFO", "# Server\r\nredis_version:7.2.4\r\n", "\r\n\r\n# Clients\r\n",
 	    "maxmemory:67108864\r\nmaxmemory_human:64.00M\r\nmaxmemory_policy:allkeys-lfu\r\n",
 	    "loading:0\r\n", "role:master\r\n", "cluster_enabled:0\r\n", "!# Commandstats",
-	    "# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\n", "!db1:");
+	    "# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0,subexpiry=0\r\n", "!db1:");
 	EXPECT_TEXT(s, "INFO cpu MEMORY", "# Memory", "# CPU", "!# Server");
 	EXPECT_TEXT(s, "INFO ALL", "# Server", "# Commandstats");
 	SAY(s, "INFO nothing", "$0\r\n\r\n");

@@ -1,6 +1,7 @@
 # Earlier releases next to this build.
 
 SCRIPT_TESTS += \
+	t/upgrade/absent_rules.py \
 	t/upgrade/acl_rules.py \
 	t/upgrade/admin.py \
 	t/upgrade/cluster.py \

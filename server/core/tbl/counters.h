@@ -40,6 +40,7 @@ COUNTER(conn_yields,       "turns",       "times a connection yielded to other c
 COUNTER(blocked_wakeups,   "times",       "times a blocked Redis client was woken to try its command again")
 COUNTER(pops_undelivered,  "requests",    "pops that ran, or may have, and whose reply was lost in a disconnection, a stop or a failover")
 COUNTER(expired_fields,    "fields",      "hash fields that were removed because they had expired")
+COUNTER(expired_fields_active, "fields",  "expired hash fields that were removed in the background")
 COUNTER(lock_waits,        "requests",    "commands and transactions that waited for a key that a transaction had locked")
 COUNTER(txn_commits,       "transactions", "transactions and commands with several keys that ran to their end")
 COUNTER(txn_conflicts,     "transactions", "transactions that did not run because a watched key had changed")

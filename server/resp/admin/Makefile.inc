@@ -7,8 +7,10 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/admin/config_fixed.c server/resp/admin/config_fixed.h \
 	server/resp/admin/tbl/parameters.h \
 	server/resp/admin/config_tuning.c server/resp/admin/config_tuning.h \
+	server/resp/admin/derived.h \
 	server/resp/admin/info.c \
 	server/resp/admin/loading.c \
+	server/resp/admin/memory.c \
 	server/resp/admin/monitor.c server/resp/admin/monitor.h \
 	server/resp/admin/monitor_lines.c \
 	server/resp/admin/monitor_log.c server/resp/admin/monitor_log.h \

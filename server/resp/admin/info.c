@@ -1,4 +1,4 @@
-/* server/resp/admin/info.c: INFO and MEMORY: the statistics of this node under Redis' names.
+/* server/resp/admin/info.c: INFO: the statistics of this node under Redis' names.
  *
  * Only the counts of keys and changes cover the cluster, and with --placement=single the memory is
  * that of the primary. Clients send INFO when they connect, so it never fails or waits because of
@@ -22,6 +22,7 @@
 #include "server/link/link.h"
 #include "server/push/push.h"
 #include "server/resp/admin/admin.h"
+#include "server/resp/admin/derived.h"
 #include "server/resp/admin/replication.h"
 #include "server/resp/admin/tools.h"
 #include "server/resp/dump/dumps.h"
@@ -47,6 +48,7 @@ struct info {
 	uint64_t unsaved;
 	struct slice primary_memory; /* that section as the primary has written it, or empty */
 	unsigned missing;            /* nodes whose keys KEYSPACE lacks */
+	bool names_keyspace;         /* the client has asked for that section by name */
 };
 
 static void
@@ -111,19 +113,6 @@ bytes(struct info *info, const char *name, uint64_t value)
 		buffer_append(&info->text, number_slice(digits, value));
 	buffer_append(&info->text, slice_of(&units[unit], 1));
 	buffer_append(&info->text, SLICE_LITERAL("\r\n"));
-}
-
-static double
-ratio(uint64_t part, uint64_t whole)
-{
-	return whole > 0 ? (double)part / (double)whole : 0;
-}
-
-/* Pages are never less than the items in them, but the two are not read at the same moment. */
-static uint64_t
-peak_of(const struct store_stats *store)
-{
-	return store->memory_taken > store->bytes ? store->memory_taken : store->bytes;
 }
 
 /* Reading the resident memory costs more than all the rest of INFO. */
@@ -331,6 +320,9 @@ section_stats(struct info *info)
 	number(info, "total_net_input_bytes", sum.bytes_read);
 	number(info, "total_net_output_bytes", sum.bytes_written);
 	number(info, "rejected_connections", accepted.rejected);
+	number(info, "expired_subkeys", sum.expired_fields);
+	number(info, "expired_subkeys_active", sum.expired_fields_active);
+	number(info, "expired_fields", sum.expired_fields);
 	number(info, "expired_keys", info->store.reclaimed);
 	number(info, "evicted_keys", info->store.evictions);
 	number(info, "keyspace_hits", sum.get_hits);
@@ -448,10 +440,16 @@ section_keyspace(struct info *info)
 	for (unsigned db = 0; db < keyspace_counts_end(info->keyspace); db++) {
 		const struct store_keyspace count = keyspace_counts_at(info->keyspace, db);
 
-		if (count.keys > 0)
-			buffer_printf(&info->text,
-			    "db%u:keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=0\r\n", db,
-			    count.keys, count.expiring);
+		if (count.keys == 0)
+			continue;
+		buffer_printf(&info->text,
+		    "db%u:keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=0,subexpiry=%" PRIu64, db,
+		    count.keys, count.expiring, count.expiring_hashes);
+		/* Valkey's name. The Prometheus exporter, in INFO ALL, drops a line of five fields. */
+		if (count.expiring_hashes > 0 && info->names_keyspace)
+			buffer_printf(&info->text, ",keys_with_volatile_items=%" PRIu64,
+			    count.expiring_hashes);
+		buffer_append(&info->text, SLICE_LITERAL("\r\n"));
 	}
 }
 
@@ -492,7 +490,7 @@ static const struct section {
 struct info_survey {
 	struct survey survey;
 	bool wanted[SECTIONS];
-	bool must_ask, must_ask_primary;
+	bool must_ask, must_ask_primary, names_keyspace;
 	unsigned delay_ms;
 	bool asks_primary; /* in the present round */
 	struct buffer primary_memory;
@@ -510,6 +508,7 @@ reply_info(const struct info_survey *s)
 	    .keyspace = &s->counts,
 	    .unsaved = s->counts.unsaved,
 	    .primary_memory = buffer_bytes(&s->primary_memory),
+	    .names_keyspace = s->names_keyspace,
 	    .missing = s->survey.missing};
 
 	store_stats(c->worker->store, &info.store);
@@ -596,6 +595,7 @@ want(struct info_survey *s, struct slice word)
 
 	if (resp_word_is(word, "replication"))
 		s->delay_ms += sentinel_note_role_question(s->survey.conn);
+	s->names_keyspace |= resp_word_is(word, "keyspace");
 	for (size_t i = 0; i < SECTIONS; i++) {
 		if (sections[i].where == (is_sentinel ? NOT_ON_SENTINEL : ONLY_ON_SENTINEL))
 			continue;
@@ -619,72 +619,4 @@ resp_exec_info(const struct resp_call *call)
 		want(s, SLICE_LITERAL("default"));
 	for (uint32_t i = 1; i < call->argc; i++)
 		want(s, call->argv[i]);
-}
-
-/* ---------------------------------------------------------------- MEMORY */
-
-static void
-reply_count(struct conn *c, const char *name, uint64_t value)
-{
-	resp_bulk_string(c, name);
-	resp_integer(c, (int64_t)value);
-}
-
-static void
-reply_ratio(struct conn *c, const char *name, uint64_t part, uint64_t whole)
-{
-	resp_bulk_string(c, name);
-	resp_double(c, ratio(part, whole));
-}
-
-void
-resp_exec_memory_stats(const struct resp_call *call)
-{
-	struct conn *c = call->conn;
-	struct store_stats s;
-
-	store_stats(c->worker->store, &s);
-	resp_map(c, 9);
-	reply_count(c, "peak.allocated", peak_of(&s));
-	reply_count(c, "total.allocated", s.bytes);
-	reply_count(c, "overhead.total", s.index_bytes);
-	reply_count(c, "keys.count", s.items);
-	reply_count(c, "keys.bytes-per-key", s.items > 0 ? s.bytes / s.items : 0);
-	reply_count(c, "dataset.bytes", s.bytes);
-	reply_ratio(c, "dataset.percentage", 100 * s.bytes, s.bytes + s.index_bytes);
-	reply_ratio(c, "peak.percentage", 100 * s.bytes, peak_of(&s));
-	reply_ratio(c, "fragmentation", process_resident(), s.bytes);
-}
-
-void
-resp_exec_memory_doctor(const struct resp_call *call)
-{
-	struct buffer report = {0};
-	struct store_stats s;
-
-	store_stats(call->conn->worker->store, &s);
-	buffer_printf(&report,
-	    "Items use %.0f%% of this node's memory limit.\n"
-	    "Evicted items: %" PRIu64 ". Failed allocations: %" PRIu64 ".\n",
-	    100 * ratio(s.bytes, s.memory_limit), s.evictions, s.no_memory);
-	if (s.evictions > 0)
-		buffer_printf(&report,
-		    "The memcached command `stats misses` estimates what more memory would gain.\n");
-	resp_reply_text(call->conn, &report);
-}
-
-void
-resp_exec_memory_malloc_stats(const struct resp_call *call)
-{
-	struct store_class_stats class;
-	struct buffer report = {0};
-
-	buffer_printf(&report, "%5s %10s %8s %12s %12s\n", "class", "chunk_size", "pages",
-	    "used_chunks", "free_chunks");
-	for (unsigned i = 1; store_class_stats(call->conn->worker->store, i, &class); i++)
-		if (class.pages > 0)
-			buffer_printf(&report,
-			    "%5u %10" PRIu32 " %8" PRIu64 " %12" PRIu64 " %12" PRIu64 "\n", i,
-			    class.chunk_size, class.pages, class.used_chunks, class.free_chunks);
-	resp_reply_text(call->conn, &report);
 }

@@ -183,10 +183,10 @@ struct restore {
 	enum store_mode mode;
 	bool is_absolute, has_idletime, has_freq;
 	uint64_t deadline;
+	uint64_t hint; /* the argument of IDLETIME or FREQ */
 	struct dump_string string;
 };
 
-/* IDLETIME and FREQ are checked, but do not influence eviction. */
 static const char *
 take_hint(struct restore *r, struct slice name, struct slice value)
 {
@@ -201,6 +201,7 @@ take_hint(struct restore *r, struct slice name, struct slice value)
 		return RESP_NOT_AN_INTEGER;
 	if (is_freq && (number < 0 || number > 255))
 		return "ERR Invalid FREQ value, must be >= 0 and <= 255";
+	r->hint = (uint64_t)number;
 	return number < 0 ? "ERR Invalid IDLETIME value, must be >= 0" : NULL;
 }
 
@@ -266,13 +267,26 @@ store(const struct restore *r, const char *value)
 	return result;
 }
 
+/* Redis applies only the hint that its eviction policy uses. Here, every item has both. */
 static void
-reply_result(struct conn *c, enum store_result result)
+finish(const struct restore *r)
+{
+	const struct target *t = &r->target;
+
+	if (r->has_idletime)
+		store_set_age(t->store, &t->key, r->hint);
+	if (r->has_freq)
+		store_set_hits(t->store, &t->key, (unsigned)r->hint);
+	resp_ok(t->conn);
+}
+
+static void
+reply_result(const struct restore *r, enum store_result result)
 {
 	if (result == STORE_NOT_STORED)
-		resp_error(c, BUSY_KEY);
-	else if (!item_reply_refusal(c, result))
-		resp_ok(c);
+		resp_error(r->target.conn, BUSY_KEY);
+	else if (!item_reply_refusal(r->target.conn, result))
+		finish(r);
 }
 
 /* A RESTORE runs in slices: it checks the payload, and then builds a string or a structure. */
@@ -299,7 +313,7 @@ static bool
 end_string(const struct restore *r, enum store_result result)
 {
 	item_count_set(&r->target, r->mode, result);
-	reply_result(r->target.conn, result);
+	reply_result(r, result);
 	return false;
 }
 
@@ -349,7 +363,7 @@ begin_string(struct rebuild *b)
 	enum store_result result;
 
 	if (head.size <= STRING_AT_ONCE || r->deadline == DEADLINE_PAST) {
-		reply_result(t->conn, store(r, r->string.bytes.ptr));
+		reply_result(r, store(r, r->string.bytes.ptr));
 		return false;
 	}
 	store_head_expire(&head, r->deadline);
@@ -441,7 +455,7 @@ finish_rebuild(struct rebuild *b)
 	else if (result == STRUCTURE_REFUSED)
 		resp_error(c, BUSY_KEY);
 	else if (!collection_reply_refusal(c, result))
-		resp_ok(c);
+		finish(&b->restore);
 }
 
 /* ---------------------------------------------------------------- the slices of RESTORE */
@@ -496,7 +510,11 @@ begin_rebuild(const struct resp_call *call, const struct restore *r, struct slic
 		return;
 	}
 	*b = (struct rebuild){.task = {rebuild_step, rebuild_free},
-	    .restore = {.mode = r->mode, .deadline = r->deadline},
+	    .restore = {.mode = r->mode,
+		.has_idletime = r->has_idletime,
+		.has_freq = r->has_freq,
+		.deadline = r->deadline,
+		.hint = r->hint},
 	    .unchecked = payload,
 	    .is_string = payload.len == DUMP_TAIL_SIZE || payload.ptr[0] == RDB_TYPE_STRING,
 	    .object = slice_of(payload.ptr, payload.len - DUMP_TAIL_SIZE)};

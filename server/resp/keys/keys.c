@@ -227,7 +227,7 @@ sampled_frequency(const struct target *t, unsigned hits)
 		return hits;
 	for (; uses >= 2 * BUSY_USES; uses /= 2)
 		doublings++;
-	return doublings * BUSY_USES + uses;
+	return MAX(hits, doublings * BUSY_USES + uses);
 }
 
 void

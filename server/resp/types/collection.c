@@ -197,6 +197,8 @@ close_written(struct collection *k)
 			result = STRUCTURE_AGAIN;
 		region_intent = INTENT_AS_SEEN;
 	}
+	if (unlikely(k->expired > 0) && result == STRUCTURE_OK)
+		counter_add(k->conn->worker, expired_fields, k->expired);
 	return result;
 }
 
@@ -210,6 +212,7 @@ try_once(struct attempt *a, const void *state)
 	uint32_t entries;
 
 	k->has_paused = k->has_head = false;
+	k->expired = 0;
 	if ((unlikely(result != STRUCTURE_OK) || deadlines_exist(&k->s)) &&
 	    (result = hide_expired(a, result)) != STRUCTURE_OK)
 		return result;

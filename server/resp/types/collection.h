@@ -34,6 +34,7 @@ struct collection {
 	enum notify_change event; /* the body may change it */
 	enum notify_change then;  /* a second event for the same change; NOTIFY_PLAIN = none */
 	bool is_resumed;          /* this is not the command's first slice */
+	uint32_t expired;         /* fields that the body has removed because their time is past */
 	struct buffer *notes;     /* the body's own: empty at first, and kept from slice to slice */
 
 	/* collection.c's own. */

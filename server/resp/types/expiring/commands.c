@@ -216,8 +216,9 @@ write_deadline(
 
 /* Does what R asks for to FIELD. Returns the reply of HEXPIRE and HPERSIST. */
 static int
-change_field(struct structure *s, struct request *r, struct slice field)
+change_field(struct collection *k, struct request *r, struct slice field)
 {
+	struct structure *s = &k->s;
 	const struct deadline_place place = deadlines_find(s, field);
 	uint32_t rank;
 
@@ -228,6 +229,7 @@ change_field(struct structure *s, struct request *r, struct slice field)
 	if (r->removes) {
 		if (members_find(s, field, &rank))
 			members_remove(s, rank);
+		k->expired++;
 		return REMOVED;
 	}
 	if (place.deadline == 0 && r->deadline == 0)
@@ -244,7 +246,7 @@ change_body(struct collection *k, void *state)
 	if (!k->is_resumed)
 		resp_array(k->conn, k->call->argc - r->next);
 	for (; r->next < k->call->argc && !collection_pause_writes(k, adds_deadlines(r)); r->next++)
-		resp_integer(k->conn, change_field(&k->s, r, k->call->argv[r->next]));
+		resp_integer(k->conn, change_field(k, r, k->call->argv[r->next]));
 }
 
 static void
@@ -314,6 +316,7 @@ get_body(struct collection *k, void *state)
 		if (r->removes) {
 			pop_keep_reply(k->conn);
 			members_remove(&k->s, rank);
+			k->expired += r->deadline != 0;
 		} else if (r->form != EXPIRY_NONE) {
 			write_deadline(&k->s, r, deadlines_find(&k->s, field), field);
 		}
@@ -396,6 +399,7 @@ set_body(struct collection *k, void *state)
 		if (collection_pause_writes(k, true))
 			return;
 		set_field(&k->s, r, argv[r->next], argv[r->next + 1]);
+		k->expired += r->removes;
 	}
 	resp_integer(k->conn, 1);
 }

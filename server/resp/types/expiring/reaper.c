@@ -165,7 +165,7 @@ visit(struct reaper *r, uint64_t now, uint64_t *effort)
 	const struct store_key *key = &r->walk.key;
 	const uint64_t before = load_relaxed(&w->counters.expired_fields);
 	const bool must_ask = await_is_on(w);
-	uint64_t delay = WALK_MS;
+	uint64_t delay = WALK_MS, removed;
 	bool is_done = false;
 
 	if (!may_write(w, key) || is_paused(w)) {
@@ -175,7 +175,9 @@ visit(struct reaper *r, uint64_t now, uint64_t *effort)
 		if (must_ask)
 			store_dismiss(w->store);
 	}
-	r->has_key = !is_done && load_relaxed(&w->counters.expired_fields) != before;
+	removed = load_relaxed(&w->counters.expired_fields) - before;
+	counter_add(w, expired_fields_active, removed);
+	r->has_key = !is_done && removed > 0;
 	if (!is_done && !r->has_key)
 		structure_due_again(w->store, &r->walk, now + delay);
 }
