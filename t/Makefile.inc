@@ -205,7 +205,8 @@ PLAIN_INSTEAD += t/bench/large.py t/bench/commands.py t/cli/test_flags.py t/cli/
 PLAIN_INSTEAD += t/cluster/slots.py t/cluster/slots_restart.py t/resp/receipts.py t/resp/freed_receipts.py t/resp/sharded_receipts.py t/resp/redirects.py t/ringctl/promote.py \
 	t/resp/failback_delay.py \
 	t/resp/own_writes.py t/ringctl/verify.py t/ringctl/backup_moment.py t/ringctl/consistent.py t/ringctl/test_export.py \
-	t/ringctl/test_follow.py t/cli/test_redis_data.py t/cli/test_replaced_dump.py t/cli/test_full_first_load.py t/ringctl/init_redis.py
+	t/ringctl/test_follow.py t/cli/test_redis_data.py t/cli/test_replaced_dump.py t/cli/test_full_first_load.py t/ringctl/init_redis.py \
+	t/ringctl/init_trust.py
 # These scripts start servers or ringctl many times, which doubles their CPU time under a sanitizer:
 PLAIN_INSTEAD += t/cli/test_restart.py t/pools/settings_cluster.py t/resp/acl_matrix.py t/resp/functions.py t/ringctl/by_hand.py \
 	t/ringctl/memory.py t/ringctl/restore_replace.py t/ringctl/scale.py t/ringctl/test_backup_directory.py t/ringctl/test_import.py \

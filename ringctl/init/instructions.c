@@ -227,20 +227,40 @@ hint_at_failover(const struct instructions *in)
 		  "--alias=NAME puts its name into the certificates, also with ringctl init renew.");
 }
 
+/* These lines are for the clients' machines, so they are text, and none of the commands to run here.
+ * SSL_CERT_FILE would replace the system's CAs. */
+static const char trust_lines[] =
+    "  # Python, Ruby, PHP, Go and .NET\n"
+    "  export SSL_CERT_DIR=\"$app/trust:/etc/ssl/certs\"\n"
+    "  # Node.js\n"
+    "  export NODE_EXTRA_CA_CERTS=\"$app/ca.pem\"\n"
+    "  # Java\n"
+    "  cat \"$(dirname \"$(realpath \"$(command -v keytool)\")\")/../lib/security/cacerts\" > \"$app/cacerts\"\n"
+    "  keytool -importcert -noprompt -keystore \"$app/cacerts\" -storepass changeit -alias ringcache -file \"$app/ca.pem\"\n"
+    "  export JAVA_TOOL_OPTIONS=\"-Djavax.net.ssl.trustStore='$app/cacerts' -Djavax.net.ssl.trustStorePassword=changeit\"\n";
+
 static void
 hint_at_clients(const struct instructions *in, const char *url)
 {
 	const struct setup_node *node = setup_first_holder(in->setup);
 	const struct path ca = file_word(in, "app/ca.pem");
-	json_t *commands = add_to(in, "hints",
-	    path_of(
-		"The application's URL is\n\n  %s\n\n"
-		"Clients must trust the CA in %s, so copy that file to their machines. Then set\n"
-		"SSL_CERT_FILE to its path (Node.js: NODE_EXTRA_CA_CERTS), or for redis-py%s append\n"
-		"?ssl_cert_reqs=required&ssl_ca_certs=%s/app/ca.pem to the URL. Try it:",
-		url, ca.text, in->setup->kind->is_redis_cluster ? "" : ", RQ and Celery",
-		url_encoded(in->absolute).text)
-		.text);
+	struct buffer text = {0};
+	json_t *commands;
+
+	buffer_printf(&text,
+	    "The application's URL is\n\n  %s\n\n"
+	    "Clients must trust the CA in %s, so copy the directory app to their machines.\n"
+	    "Set its path there, and run the lines for your language. They keep the system's CAs:\n\n"
+	    "  app=%s/app\n%s\n"
+	    "Or, for redis-py%s, append this to the URL:\n"
+	    "?ssl_cert_reqs=required&ssl_ca_certs=%s/app/ca.pem\n"
+	    "Try the URL:",
+	    url, ca.text, quoted(in->absolute).text, trust_lines,
+	    in->setup->kind->is_redis_cluster ? "" : ", RQ and Celery",
+	    url_encoded(in->absolute).text);
+	buffer_put(&text, "", 1);
+	commands = add_to(in, "hints", text.data);
+	buffer_fini(&text);
 
 	/* redis-cli 7.0 cannot parse an IPv6 address in a URL. */
 	if (strchr(url, '[') != NULL)

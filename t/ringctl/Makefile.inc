@@ -12,6 +12,7 @@ SCRIPT_TESTS += \
 	t/ringctl/import_room.py \
 	t/ringctl/init_hosts.py \
 	t/ringctl/init_redis.py \
+	t/ringctl/init_trust.py \
 	t/ringctl/test_init.py \
 	t/ringctl/promote.py \
 	t/ringctl/scale.py \
