@@ -85,7 +85,7 @@ class Server(Tree):
     def test_each_node_gets_its_own_redis_ports(self):
         for arguments, lines in (("--profile=redis-cluster", ["ports 6379 to 6381", "redis-cli -c -p 6379 "]),
                                  ("--profile redis-cluster -p 7000", ["ports 7000 to 7002", "redis-cli -c -p 7000 "]),
-                                 ("--profile=redis-cluster --sentinel-port 26379 --sentinel-names=jobs,more",
+                                 ("--profile=redis-cluster --sentinel-port 26379 --sentinel-replica-port=26479 --sentinel-names=jobs,more",
                                   ["ports 11211 to 11213", "redis-cli -c -p 6379 ", "-p 26379 sentinel get-master-addr-by-name jobs\n"])):
             with self.subTest(arguments=arguments):
                 process = self.start("", "--cluster 3", arguments)

@@ -72,6 +72,7 @@ runner.require("command -v stunnel && redis-cli --version", "stunnel or redis-cl
 with runner.page("doc/security.md", "doc/users.md", "doc/recovery.md#Replace a failed node") as opened:
     runner.init_cluster(opened, "cache")
     opened.run("Set up a secure cluster", 3)
+    opened.cannot_run("Trust the CA in applications", "t/ringctl/init_trust.py runs the lines of each language that is installed")
     opened.shell("ringctl hotkeys; ringctl bigkeys; ssh 10.0.0.1 ringctl -F /etc/ringcache/ringctl.conf backup secure.rcb")
     change_passwords(opened)
     opened.run("Log in", 0, 1)

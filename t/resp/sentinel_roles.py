@@ -80,14 +80,17 @@ def crash_and_failback(awaits_library=False):
             assert replication(c)["master_link_status"] == "up" and b"redis_mode:standalone" in c.call("INFO", "server")
             assert c.pipeline([["SET", "k", "v"], ["GET", "k"]]) == ["OK", b"v"], "a replica forwards writes"
 
-        readers, deaf, listeners = ({i: cluster.connect(i) for i in others} for _ in range(3))
+        readers, deaf, listeners, resp3 = ({i: cluster.connect(i) for i in others} for _ in range(4))
+        for c in listeners.values():
+            c.call("SUBSCRIBE", CHANNEL)
         assert [replication(c)["role"] for c in deaf.values()] == ["slave", "slave"]
+        for c in resp3.values():
+            c.pipeline([["HELLO", "3"], ["CLIENT", "SETINFO", "LIB-NAME", "SE.Redis"], ["INFO", "replication"]])
         cluster.nodes[old].kill()
         testlib.wait_for(lambda: all(cluster.master(i) != old for i in others), "the failover")
         new = cluster.master(others[0])
         third = 3 - old - new
-        listeners[new].call("SUBSCRIBE", CHANNEL)
-        assert listeners[new].read() == [b"message", CHANNEL, b"*"]
+        assert listeners[new].read() == resp3[new].read() == [b"message", CHANNEL, b"*"]
         wait_role(cluster, new, b"master")
         assert cluster.discover(third, by_role=True) == (ports[new], {ports[old]: b"s_down,slave", ports[third]: b"slave"})
         assert cluster.discover(third) == (cluster.nodes[new].port, {ports[third]: b"slave"})

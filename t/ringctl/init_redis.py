@@ -147,6 +147,10 @@ def one_node_grows(hosts, kind):
     hosts.shell("ringctl wait")
     assert [node["host"] for node in application.listed()] == ["host1", "host2", "host3"]
     application.work_through_each()
+    if kind == "redis":
+        replica = application.connect().connection_pool.sentinel_manager.slave_for("more")
+        assert replica.role()[0] == b"slave" and replica.connection_pool.get_connection("PING").port == 26479
+        application.work(replica)
     check_permissions(application)
     survive_each(hosts, application, sized([(lambda: hosts.stop(1), None)], services(hosts)))
 

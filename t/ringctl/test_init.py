@@ -118,6 +118,16 @@ class Init(unittest.TestCase):
         self.assertEqual(self.listed(last, "sentinels"), [("a", 26381), ("fd00::3", 26379), ("b", 5000), ("a", 26382)])
         self.assert_valid(last)
 
+    def test_later_nodes_get_the_sentinel_replica_port_of_the_first(self):
+        nodes = self.init("redis", "a", "b", "c", "--sentinel-port=65500")["nodes"]
+        self.assertEqual([node["sentinel_replica_port"] for node in nodes], [65400] * 3)
+        self.init("add", "d")
+        self.assertIn("sentinel-replica-port 65400\n", (self.cluster / "redis4/ringcached.conf").read_text())
+        saved = self.cluster / "admin/setup.json"
+        saved.write_text(saved.read_text().replace("sentinel_replica_port", "unknown"))  # as before that port existed
+        self.assertNotIn("replica port", self.ringctl("init", "add", "e").stdout)
+        self.assertNotIn("sentinel-replica-port", (self.cluster / "redis5/ringcached.conf").read_text())
+
     def master_names(self, node):
         return re.findall("(?m)^sentinel-names (.*)", (self.cluster / node / "ringcached.conf").read_text())
 

@@ -47,6 +47,20 @@ has_role_port(const struct conn *c)
 	return !c->inner && c->from != NULL && c->from->role == PORT_SENTINEL_REPLICA;
 }
 
+static bool
+follows_roles(const struct conn *c)
+{
+	return c->session != NULL && c->session->follows_roles && has_role_port(c);
+}
+
+static bool
+is_stackexchange(const struct conn *c)
+{
+	const char *library = c->session->library;
+
+	return library != NULL && slice_has_prefix(slice_of_string(library), "SE.Redis");
+}
+
 /* Brings the state of W, which is in a cluster, up to date. */
 static struct role_state *
 current_state(struct worker *w)
@@ -65,13 +79,14 @@ current_state(struct worker *w)
 	}
 	has_changed = !view_basis_equal(&basis, &state->basis);
 	if (state->late_master != master &&
-	    (now - state->master_since >= LATE_MS || !view_serves(w, &basis, state->late_master))) {
+	    (now - state->master_since >= LATE_MS || !view_serves(w, state->late_master))) {
 		state->late_master = master;
 		has_changed = true;
 	}
 	if (!has_changed)
 		return state;
-	serves = view_serves(w, &basis, self);
+	serves = w->cluster->self != CLUSTER_NOT_LISTED && basis.is_up[w->cluster->self] &&
+	    basis.has_quorum && view_serves(w, self);
 	state->is_master = serves && state->master == self;
 	state->is_late_master = serves && state->late_master == self;
 	state->basis = basis;
@@ -85,11 +100,7 @@ current_state(struct worker *w)
 static bool
 is_master_to(const struct role_state *state, const struct conn *c)
 {
-	const char *library = c->session->library;
-
-	if (library != NULL && slice_has_prefix(slice_of_string(library), "SE.Redis"))
-		return state->is_late_master;
-	return state->is_master;
+	return is_stackexchange(c) ? state->is_late_master : state->is_master;
 }
 
 bool
@@ -135,7 +146,7 @@ sentinel_find_master(const struct conn *c, struct announced *master)
 
 /* Only to this node's subscribers: the library subscribes on each node. */
 static void
-announce_change(struct worker *w)
+publish_change(struct worker *w)
 {
 	const struct slice channel = SLICE_LITERAL(CHANGE_CHANNEL);
 	struct push_message *m;
@@ -149,19 +160,33 @@ announce_change(struct worker *w)
 	push_deliver(w);
 }
 
+/* With RESP3, the library does not subscribe to the channel, but acts on its messages. */
+static void
+push_change(struct worker *w)
+{
+	struct conn *c;
+
+	TAILQ_FOREACH(c, &w->conns, all) {
+		if (!follows_roles(c) || !is_stackexchange(c) || !resp_is_3(c))
+			continue;
+		if (conn_is_ending(c) || !resp_can_push(c))
+			continue;
+		resp_push(c, 3);
+		resp_bulk_string(c, "message");
+		resp_bulk_string(c, CHANGE_CHANNEL);
+		resp_bulk_string(c, "*");
+		worker_queue_turn(w, c);
+	}
+}
+
 static void
 dismiss_stale(struct worker *w, const struct role_state *state)
 {
 	struct conn *c;
 
-	TAILQ_FOREACH(c, &w->conns, all) {
-		const struct resp_session *s = c->session;
-
-		if (s == NULL || !s->follows_roles || !has_role_port(c))
-			continue;
-		if (s->was_told_master != is_master_to(state, c))
+	TAILQ_FOREACH(c, &w->conns, all)
+		if (follows_roles(c) && c->session->was_told_master != is_master_to(state, c))
 			conn_dismiss(c);
-	}
 }
 
 void
@@ -174,10 +199,11 @@ sentinel_role_tick(struct worker *w)
 		return;
 	state = current_state(w);
 	age = link_now(w) - state->changed;
-	if (w->id == 0 && state->announced < ANNOUNCEMENTS &&
-	    age >= announce_after_ms[state->announced]) {
+	if (state->announced < ANNOUNCEMENTS && age >= announce_after_ms[state->announced]) {
 		state->announced++;
-		announce_change(w);
+		push_change(w);
+		if (w->id == 0)
+			publish_change(w);
 	}
 	if (state->may_have_stale &&
 	    age >= (state->is_late_master ? MASTER_CLOSES_MS : REPLICA_CLOSES_MS)) {

@@ -120,13 +120,12 @@ view_first_master(const struct worker *w)
 }
 
 bool
-view_serves(const struct worker *w, const struct view_basis *basis, uint64_t node_id)
+view_serves(const struct worker *w, uint64_t node_id)
 {
 	const struct topology *t = w->cluster->topology;
 	unsigned node;
 
-	return basis->has_quorum && topology_find_id(t, node_id, &node) && basis->is_up[node] &&
-	    serves_keys(topology_node(t, node));
+	return topology_find_id(t, node_id, &node) && serves_keys(topology_node(t, node));
 }
 
 /* ---------------------------------------------------------------- views */

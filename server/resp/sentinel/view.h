@@ -60,8 +60,8 @@ bool view_basis_equal(const struct view_basis *a, const struct view_basis *b);
 /* Returns the id of the first name's master. W is in a cluster. */
 uint64_t view_first_master(const struct worker *w);
 
-/* Whether the node NODE_ID is up and serves keys, by BASIS, which is W's present one. */
-bool view_serves(const struct worker *w, const struct view_basis *basis, uint64_t node_id);
+/* Whether the node NODE_ID serves keys by W's topology, on which all nodes agree. */
+bool view_serves(const struct worker *w, uint64_t node_id);
 
 /* Whether V is still the view of W. */
 bool view_is_current(const struct view *v, struct worker *w);
