@@ -146,7 +146,6 @@ membership_turn_begin(struct worker *w)
 		standing_look(w);
 		abandoned_look(w);
 		attached_tick(w);
-		sentinel_role_tick(w);
 		sentinel_tick(w);
 	}
 	if (unlikely(worker_lease_has_ended(w)) || unlikely(cw->standing != CLUSTER_ANSWERS)) {
@@ -188,7 +187,6 @@ membership_turn_begin(struct worker *w)
 		tracking_tick(w);
 		abandoned_look(w);
 		sentinel_dismiss_clients(w);
-		sentinel_role_tick(w);
 		sentinel_tick(w);
 		grant_tick(w);
 		if (w->server->warm != NULL)

@@ -120,6 +120,7 @@ sentinel_tick(struct worker *w)
 	bool are_done = true;
 	size_t work = 0;
 
+	sentinel_role_tick(w);
 	if (a == NULL)
 		return;
 	follow_cluster(a, w);

@@ -48,6 +48,11 @@ extern const char *const sentinel_channels[SENTINEL_EVENTS];
  * Each is counted (base/buffer.h): one byte of enum sentinel_event, and the message. */
 void sentinel_compare(const struct view *before, struct view *after, struct buffer *log);
 
+/* ---------------------------------------------------------------- role.c */
+
+/* A part of sentinel_tick: makes the clients of the sentinel replica port notice a new role. */
+void sentinel_role_tick(struct worker *w);
+
 /* ---------------------------------------------------------------- executors of this port alone */
 
 resp_executor sentinel_exec_role, sentinel_exec_subscribe, sentinel_exec_unsubscribe;

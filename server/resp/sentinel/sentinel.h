@@ -36,7 +36,7 @@ void sentinel_write_info(struct buffer *text, struct conn *c);
 /* Ends C's subscriptions to events, if it has any, without a reply. */
 void sentinel_unsubscribe_all(struct conn *c);
 
-/* Tells W's subscribers what has changed. Call it at each tick, and after a change of topology. */
+/* Tells W's clients what has changed. Call it at each tick, and after a change of topology. */
 void sentinel_tick(struct worker *w);
 
 /* A command of C fails because of an outage. */
@@ -56,9 +56,6 @@ unsigned sentinel_note_role_question(const struct conn *c);
 
 /* Writes the address of the master that such a replica reports, and returns whether it is up. */
 bool sentinel_find_master(const struct conn *c, struct announced *master);
-
-/* Makes the clients of that port notice a new role. Call it along with sentinel_tick. */
-void sentinel_role_tick(struct worker *w);
 
 /* Whether, by T, sentinels with the settings S send any clients to the node NODE_ID. Any thread. */
 bool sentinel_is_master(const struct settings *s, const struct topology *t, uint64_t node_id);
