@@ -75,6 +75,9 @@ def crash_and_failback(awaits_library=False):
             testlib.wait_for(lambda: cluster.discover(i, by_role=True) == (ports[old], replicas), "the announcements")
             assert cluster.discover(i) == (cluster.nodes[old].port, replicas), "other clients keep the master's client port"
             assert role_at(ports[i]) == ("master" if i == old else "slave") and role_at(cluster.nodes[i].port) == "master"
+        with Resp(cluster.redis_ports[old].sentinel, version=3) as c:
+            c.call("CLIENT", "SETINFO", "LIB-NAME", "Lettuce")
+            assert {int(entry[b"port"]) for entry in c.call("SENTINEL", "REPLICAS", "mymaster")} == {cluster.nodes[i].port for i in others}
         with cluster.connect(others[0]) as c:
             assert c.call("ROLE") == [b"slave", b"127.0.0.1", cluster.nodes[old].port, b"connected", 0]
             assert replication(c)["master_link_status"] == "up" and b"redis_mode:standalone" in c.call("INFO", "server")

@@ -31,6 +31,15 @@ struct sentinel {
 	struct role_state roles[SENTINEL_WORKERS_MAX]; /* each for its worker alone */
 };
 
+/* Whether the name from C's `CLIENT SETINFO LIB-NAME` begins with PREFIX. */
+static inline bool
+sentinel_library_is(const struct conn *c, const char *prefix)
+{
+	const char *library = c->session->library;
+
+	return library != NULL && slice_has_prefix(slice_of_string(library), prefix);
+}
+
 /* ---------------------------------------------------------------- events.c */
 
 enum sentinel_event {

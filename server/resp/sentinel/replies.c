@@ -14,6 +14,8 @@
 #define COMMON_FIELDS 11u
 #define SERVER_FIELDS 3u
 
+/* Lettuce checks no role. It closes its connection to an address that is no longer listed, so after a
+ * failback it would lose the commands in flight to the old master's client port. */
 static struct view *
 view_for(const struct conn *c)
 {
@@ -21,6 +23,8 @@ view_for(const struct conn *c)
 
 	if (v != NULL && c->session->follows_roles)
 		view_adapt_to_roles(v);
+	else if (v != NULL && sentinel_library_is(c, "Lettuce"))
+		view_use_client_ports(v);
 	return v;
 }
 
@@ -172,8 +176,7 @@ reply_address(struct conn *c, const struct view *v, const struct view_master *m)
 static void
 reply_replicas(struct conn *c, const struct view *v, const struct view_master *m)
 {
-	const char *library = c->session->library;
-	const bool lists = library == NULL || !slice_has_prefix(slice_of_string(library), "predis");
+	const bool lists = !sentinel_library_is(c, "predis");
 
 	resp_array(c, lists ? count_replicas(v, m) : 0);
 	for (unsigned i = 0; lists && i < v->count; i++)

@@ -56,9 +56,7 @@ follows_roles(const struct conn *c)
 static bool
 is_stackexchange(const struct conn *c)
 {
-	const char *library = c->session->library;
-
-	return library != NULL && slice_has_prefix(slice_of_string(library), "SE.Redis");
+	return sentinel_library_is(c, "SE.Redis");
 }
 
 /* Brings the state of W, which is in a cluster, up to date. */

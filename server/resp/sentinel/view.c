@@ -131,6 +131,13 @@ view_serves(const struct worker *w, uint64_t node_id)
 /* ---------------------------------------------------------------- views */
 
 static void
+use_client_port(struct view_node *n)
+{
+	n->told.ports[PORT_SENTINEL_REPLICA] = n->told.ports[PORT_CLIENT];
+	n->reports_role = false;
+}
+
+static void
 describe_node(const struct conn *c, struct view *v, unsigned index)
 {
 	struct view_node *n = &v->nodes[index];
@@ -138,13 +145,14 @@ describe_node(const struct conn *c, struct view *v, unsigned index)
 	const struct topology_node *listed;
 	const struct link *l;
 
-	*n =
-	    (struct view_node){.is_self = true, .is_up = v->basis.is_up[index], .is_in_sync = true};
+	*n = (struct view_node){.is_self = true,
+	    .is_up = v->basis.is_up[index],
+	    .is_in_sync = true,
+	    .reports_role = true};
 	announced_node(c, index, &n->told);
-	n->reports_role = w->server->settings->sentinel_replica_port != 0 &&
-	    n->told.ports[PORT_SENTINEL_REPLICA] != 0;
-	if (!n->reports_role)
-		n->told.ports[PORT_SENTINEL_REPLICA] = n->told.ports[PORT_CLIENT];
+	if (w->server->settings->sentinel_replica_port == 0 ||
+	    n->told.ports[PORT_SENTINEL_REPLICA] == 0)
+		use_client_port(n);
 	announced_id(w, index, PORT_CLIENT, n->server_id);
 	announced_id(w, index, PORT_SENTINEL, n->sentinel_id);
 	if (w->cluster == NULL)
@@ -192,6 +200,13 @@ view_adapt_to_roles(struct view *v)
 		v->nodes[i].told.ports[PORT_CLIENT] = v->nodes[i].told.ports[PORT_SENTINEL_REPLICA];
 	for (unsigned i = 1; i < v->names.count; i++)
 		v->masters[i] = v->masters[0];
+}
+
+void
+view_use_client_ports(struct view *v)
+{
+	for (unsigned i = 0; i < v->count; i++)
+		use_client_port(&v->nodes[i]);
 }
 
 const char *

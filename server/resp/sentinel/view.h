@@ -54,6 +54,9 @@ struct view *view_new(const struct conn *c);
  * address, and a node has only one role, so all names get the master of the first. */
 void view_adapt_to_roles(struct view *v);
 
+/* Changes V to list the replicas at their client ports. */
+void view_use_client_ports(struct view *v);
+
 void view_basis_of(struct worker *w, struct view_basis *basis);
 bool view_basis_equal(const struct view_basis *a, const struct view_basis *b);
 
