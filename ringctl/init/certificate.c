@@ -106,15 +106,6 @@ identity_write(const struct identity *i, const char *path)
 }
 
 void
-identity_write_hashed(const struct identity *authority, const char *directory)
-{
-	const unsigned long hash = X509_subject_name_hash(authority->certificate);
-
-	identity_write(&(struct identity){.certificate = authority->certificate},
-	    path_of("%s/%08lx.0", directory, hash).text);
-}
-
-void
 identity_save(const struct identity *i, const char *directory, const char *name)
 {
 	const struct identity key = {.key = i->key}, certificate = {.certificate = i->certificate};

@@ -44,9 +44,6 @@ void identity_fini(struct identity *i);
 /* Writes the parts of I that are not NULL to one file. */
 void identity_write(const struct identity *i, const char *path);
 
-/* Writes the certificate of AUTHORITY to DIRECTORY, under the name that OpenSSL looks for. */
-void identity_write_hashed(const struct identity *authority, const char *directory);
-
 /* Writes NAME.pem and NAME.key. */
 void identity_save(const struct identity *i, const char *directory, const char *name);
 

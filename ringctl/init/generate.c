@@ -340,20 +340,6 @@ url_of(const struct cluster_setup *s, const char *password)
 	    alias.len > 0 ? host.text : node->url_host, node->port);
 }
 
-/* The nodes' CA for the application: as a file, and as a directory for SSL_CERT_DIR. */
-static void
-write_trust(const char *stage)
-{
-	const struct path trust = path_of("%s/app/trust", stage);
-	struct identity ca = identity_load_ca(path_of("%s/admin/certs", stage).text);
-
-	file_copy(path_of("%s/app/ca.pem", stage).text, MODE_PUBLIC,
-	    path_of("%s/admin/certs/ca.pem", stage).text);
-	directory_create(trust.text);
-	identity_write_hashed(&ca, trust.text);
-	identity_fini(&ca);
-}
-
 struct path
 generate_cluster(struct cluster_setup *s, const char *stage)
 {
@@ -368,7 +354,8 @@ generate_cluster(struct cluster_setup *s, const char *stage)
 	url = url_of(s, password);
 	write_text(app.text, "url", MODE_PRIVATE, path_of("%s\n", url.text).text);
 	write_text(app.text, "password", MODE_PRIVATE, path_of("%s\n", password).text);
-	write_trust(stage);
+	file_copy(path_of("%s/ca.pem", app.text).text, MODE_PUBLIC,
+	    path_of("%s/admin/certs/ca.pem", stage).text);
 	buffer_printf(&users, "backup read,dump\n");
 	buffer_put(&users, "", 1);
 	for (unsigned i = 0; i < s->count; i++)

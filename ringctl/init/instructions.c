@@ -231,6 +231,7 @@ hint_at_failover(const struct instructions *in)
  * SSL_CERT_FILE would replace the system's CAs. */
 static const char trust_lines[] =
     "  # Python, Ruby, PHP, Go and .NET\n"
+    "  mkdir -p \"$app/trust\" && cp \"$app/ca.pem\" \"$app/trust\" && openssl rehash \"$app/trust\"\n"
     "  export SSL_CERT_DIR=\"$app/trust:/etc/ssl/certs\"\n"
     "  # Node.js\n"
     "  export NODE_EXTRA_CA_CERTS=\"$app/ca.pem\"\n"
@@ -249,8 +250,8 @@ hint_at_clients(const struct instructions *in, const char *url)
 
 	buffer_printf(&text,
 	    "The application's URL is\n\n  %s\n\n"
-	    "Clients must trust the CA in %s, so copy the directory app to their machines.\n"
-	    "Set its path there, and run the lines for your language. They keep the system's CAs:\n\n"
+	    "Clients must trust the CA in %s, so copy that file to their machines.\n"
+	    "Set app to its directory there, and run the lines for your language. They keep the system's CAs:\n\n"
 	    "  app=%s/app\n%s\n"
 	    "Or, for redis-py%s, append this to the URL:\n"
 	    "?ssl_cert_reqs=required&ssl_ca_certs=%s/app/ca.pem\n"

@@ -77,7 +77,8 @@ def redis_ports(helm, chance):
     with_role = {"enabled": True, "replicaRole": True}
     objects = helm.render(profile="redis", sentinel=with_role)
     assert_exposed(objects, 6379, [26379, 26479])
-    assert_settings(helm, objects, "sentinel-replica-port 26479")
+    assert_settings(helm, objects, "port 6379")
+    assert "sentinel-replica-port 26479" in config_of(objects)
     helm.refuse("0.6.0", sentinel=with_role, image={"tag": "0.5.0"})
     helm.refuse("no effect", sentinel={"replicaRole": True})
     helm.refuse("0.4.0", sentinel={"enabled": True}, image={"tag": "0.3.0"})

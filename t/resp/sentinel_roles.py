@@ -67,7 +67,7 @@ def is_closed(c):
 
 
 def crash_and_failback(awaits_library=False):
-    with Nodes(["--placement=single", "-t", "2"]) as cluster:
+    with Nodes(["--placement=single", "-t", "2", "--failback-delay=0"]) as cluster:  # A delay would only add time.
         ports, old = cluster.role_ports, cluster.master(0)
         others = cluster.others(old)
         replicas = {ports[i]: b"slave" for i in others}

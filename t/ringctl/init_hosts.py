@@ -353,7 +353,8 @@ def libraries_take_the_url(hosts):
     assert url.endswith("@localhost:6380/0")
     (hosts.home / "libraries.py").write_text(LIBRARIES)
     hosts.shell(f"{sys.executable} libraries.py '{url}{query}'")
-    hosts.shell(f"""export SSL_CERT_DIR={hosts.cluster}/app/trust REDIS_URL={url}
+    hosts.shell(f"""mkdir trust; cp {hosts.ca} trust; openssl rehash trust
+        export SSL_CERT_DIR=$PWD/trust:/etc/ssl/certs REDIS_URL={url}
         {sys.executable} -c 'import redis; assert redis.from_url("{url}").ping()'
         ruby -rsidekiq/api -e 'Sidekiq::Client.push("class" => "Mail", "args" => []); exit Sidekiq::Stats.new.enqueued == 1'
         redis-cli -u {url} PING | grep PONG""")
