@@ -121,15 +121,19 @@ only_marks_a_miss(const struct command *cmd)
 }
 
 /* Nobody waits for the reply to a restore as for a write, so it pauses rather than evict. A large value
- * of memcached's protocols has waited while it arrived. */
+ * of memcached's protocols has waited while it arrived, unless it was forwarded. Then its client's next
+ * value waits for this reply. */
 static bool
-awaits_disk(const struct conn *c, const struct command *cmd)
+awaits_disk(const struct conn *c, const struct command_call *call)
 {
 	const struct flash *flash = c->worker->server->flash;
+	const struct command *cmd = call->cmd;
 
 	if (cmd->op == OP_RESTORE || cmd->op == OP_RESP_RESTORE)
 		return flash_is_busy(flash);
-	return cmd->op > OP_COUNT && flash_delays_value(flash, cmd->resp.bytes.len);
+	if (cmd->op > OP_COUNT)
+		return flash_delays_value(flash, cmd->resp.bytes.len);
+	return c->inner && call->pending != NULL && flash_delays_value(flash, call->pending->size);
 }
 
 /* False, and the command is dismissed, if it has to wait for the disk. */
@@ -138,11 +142,13 @@ passes_flash(struct conn *c, const struct command_call *call, bool reads)
 {
 	const struct command *cmd = call->cmd;
 
-	if (awaits_disk(c, cmd)) {
+	if (awaits_disk(c, call)) {
 		store_dismiss(c->worker->store);
 		await_disk(c, call->key);
 		return false;
 	}
+	if (cmd->op > OP_COUNT)
+		flash_expect_value(c->worker->server->flash, cmd->resp.bytes.len);
 	return !command_needs_value(cmd) || await_value(c, call->key, reads);
 }
 

@@ -111,13 +111,28 @@ number_of(uint64_t id)
 	return id & 1 ? 0 : (uint8_t)((id >> 1) % FLASH_FILES_MAX);
 }
 
-static bool
-is_taken(const struct flash *flash, unsigned number)
+/* The file that has NUMBER, or NULL. */
+static struct flash_file *
+owner_of(const struct flash *flash, unsigned number)
 {
 	for (unsigned i = 0; i < flash->file_count; i++)
 		if (flash->files[i]->id != 0 && flash->files[i]->number == number)
-			return true;
-	return false;
+			return flash->files[i];
+	return NULL;
+}
+
+/* A file that was left out of a run can return with the number of its successor. Stubs refer to the one
+ * that was written last. */
+static void
+settle_number(struct flash_file *f)
+{
+	struct flash_file *other = owner_of(f->flash, f->number), *older;
+
+	if (other == NULL)
+		return;
+	older = other->modified_ms < f->modified_ms ? other : f;
+	older->why_is_new = "it was not in use together with the other files";
+	older->id = older->first = older->first_unsure = 0;
 }
 
 static void
@@ -125,7 +140,7 @@ draw_id(struct flash_file *f)
 {
 	uint64_t id, number = 0;
 
-	while (is_taken(f->flash, (unsigned)number))
+	while (owner_of(f->flash, (unsigned)number) != NULL)
 		number++;
 	ASSERT(getrandom(&id, sizeof(id), 0) == (ssize_t)sizeof(id));
 	f->id = number == 0 ? id | 1 : (id * FLASH_FILES_MAX + number) << 1;
@@ -148,14 +163,15 @@ resume(struct flash_file *f, const struct header *h, const struct stat *info)
 		f->why_is_new = "its size has changed";
 	else if (limit > POSITION_MAX)
 		f->why_is_new = "it has used up its positions";
-	else if (is_taken(f->flash, number_of(le64toh(h->id))))
-		f->why_is_new = "it was not in use together with the other files";
 	if (f->why_is_new != NULL)
 		return;
 	f->id = le64toh(h->id);
 	f->number = number_of(f->id);
 	f->first_unsure = f->saved_synced = le64toh(h->synced);
 	f->first = f->saved_limit = limit;
+	f->modified_ms =
+	    (uint64_t)info->st_mtim.tv_sec * 1000 + (uint64_t)info->st_mtim.tv_nsec / 1000000;
+	settle_number(f);
 }
 
 static bool

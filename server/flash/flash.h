@@ -108,4 +108,8 @@ bool flash_is_busy(const struct flash *f);
  * small values, but not of large ones. No value waits for a hung disk, or for --flash-write-rate. */
 bool flash_delays_value(const struct flash *f, size_t size);
 
+/* A value of SIZE bytes is about to enter the memory at once. If it is large, the buffers make room for
+ * all that it displaces. */
+void flash_expect_value(struct flash *f, size_t size);
+
 #endif

@@ -135,7 +135,8 @@ struct flash_worker {
 	unsigned value_count;       /* in BUCKETS */
 	size_t bytes_max;           /* of each budget */
 
-	struct flash_waits waits; /* all, oldest first */
+	struct flash_waits waits;   /* all, oldest first */
+	struct flash_waits crowded; /* their values have found no memory */
 	LIST_HEAD(, flash_listener) listeners;
 
 	/* It advances by one tick for each alarm, so a pause of the process is not blamed on the disk. */
@@ -163,8 +164,9 @@ struct flash_file {
 	char *path;
 	int fd;
 	bool is_created;
-	uint8_t number; /* flash_place.file; the file keeps it, whatever its INDEX */
-	unsigned index; /* in flash.files */
+	uint64_t modified_ms; /* before this process */
+	uint8_t number;       /* flash_place.file; the file keeps it, whatever its INDEX */
+	unsigned index;       /* in flash.files */
 	uint64_t id, capacity;
 	uint32_t value_max;
 	uint32_t alignment;     /* of reads */
@@ -186,7 +188,7 @@ struct flash_file {
 	size_t stretch; /* atomic: unwritten bytes that are allowed beyond the size of BUFFER */
 	uint64_t buffered_from; /* BUFFER has nothing before this position */
 	uint32_t largest;       /* atomic: the largest value of about the last round of the ring */
-	uint64_t largest_at;
+	uint64_t largest_at, stretched_ms;
 
 	/* All atomic. */
 	_Alignas(64) uint64_t written;

@@ -16,8 +16,8 @@
 /* A wait for a disk that advances ends after so many of its timeouts. */
 #define WAIT_TIMEOUTS 20u
 
-/* A value that finds no memory is read again so often, however long a read takes. */
-#define RETRIES_LEAST 3u
+/* A small value that finds no memory is read again so often at once, and then once per tick. */
+#define RETRIES_AT_ONCE 3u
 
 static uint64_t
 wait_max_ms(const struct flash *flash)
@@ -195,13 +195,18 @@ give_up(struct flash_worker *fw, struct flash_wait *wait)
 }
 
 /* Other commands will release their values. A wait that has some of its own could block them. */
-static bool
-may_retry(const struct flash_worker *fw, struct flash_wait *wait)
+static void
+retry(struct flash_worker *fw, struct flash_wait *wait, const struct stub *stub)
 {
-	if (wait->retries++ == 0)
-		wait->retries_until = fw->clock_ms + fw->flash->options.timeout_ms;
-	return wait->next == 0 &&
-	    (wait->retries <= RETRIES_LEAST || fw->clock_ms < wait->retries_until);
+	if (wait->next > 0) {
+		give_up(fw, wait);
+	} else if (wait->retries++ < RETRIES_AT_ONCE && stub->place.size <= FLASH_LARGE) {
+		resume(fw, wait);
+	} else {
+		leave_line(wait);
+		wait->line = &fw->crowded;
+		TAILQ_INSERT_TAIL(wait->line, wait, in_line);
+	}
 }
 
 void
@@ -213,8 +218,10 @@ load_end(struct flash_worker *fw, struct flash_value *v)
 	struct flash_wait *wait;
 
 	places_prefetch(f, stub->hash);
-	if (v->read.result == READ_OK)
+	if (v->read.result == READ_OK) {
+		flash_expect_value(f, stub->place.size);
 		result = store_stub_load(f->store, stub, v->read.value);
+	}
 	if (result == LOAD_DONE) {
 		places_remember(f, stub);
 		(void)add_relaxed(&f->n.hits, 1);
@@ -223,8 +230,10 @@ load_end(struct flash_worker *fw, struct flash_value *v)
 	}
 	value_remove(fw, v);
 	while ((wait = TAILQ_FIRST(&v->waits)) != NULL) {
-		if (result == LOAD_NO_MEMORY || (result == LOAD_CROWDED && !may_retry(fw, wait)))
+		if (result == LOAD_NO_MEMORY)
 			give_up(fw, wait);
+		else if (result == LOAD_CROWDED)
+			retry(fw, wait, stub);
 		else
 			resume(fw, wait);
 	}
@@ -263,7 +272,7 @@ loads_expire(struct flash_worker *fw, uint64_t now)
 		next = TAILQ_NEXT(wait, by_age);
 		if (now >= wait->since + wait_max_ms(fw->flash))
 			give_up(fw, wait);
-		else if (wait->queue->is_hung)
+		else if (wait->queue->is_hung || wait->line == &fw->crowded)
 			resume(fw, wait);
 	}
 }

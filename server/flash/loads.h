@@ -35,7 +35,7 @@ struct flash_wait {
 	/* loads.c's own. */
 	struct store_claim *claim; /* NULL: it does not wait */
 	size_t next, asked;        /* the keys before these have their values; are being loaded */
-	uint64_t since, retries_until; /* as flash_worker.clock_ms */
+	uint64_t since;            /* as flash_worker.clock_ms */
 	unsigned retries;
 	struct flash_queue *queue; /* of the value for which it waits */
 	struct flash_waits *line;  /* in which it waits */

@@ -197,6 +197,7 @@ flash_worker_init(struct flash_worker *fw, struct flash *flash, unsigned reader)
 	}
 	TAILQ_INIT(&fw->peeked);
 	TAILQ_INIT(&fw->waits);
+	TAILQ_INIT(&fw->crowded);
 	read_mailbox_init(&fw->mailbox);
 	return true;
 }

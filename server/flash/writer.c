@@ -14,8 +14,9 @@
 #include "server/flash/impl.h"
 
 #define WRITE_MAX   ((size_t)1 << 20)
-#define LARGE_PART  4u   /* of the buffer: a larger value stretches it */
-#define FLUSH_MS    250u /* a value waits so long for others that complete its write */
+#define LARGE_PART  4u    /* of the buffer: a larger value stretches it */
+#define STRETCH_MS  1000u /* at least, because an expected value has yet to displace others */
+#define FLUSH_MS    250u  /* a value waits so long for others that complete its write */
 #define SYNC_US     1000000u
 #define RETRY_MS    10000u
 #define IDLE_US     100000u
@@ -93,16 +94,32 @@ stretch(struct flash_file *f, size_t size) REQUIRES(f->lock)
 		switch_ring(f, larger);
 	}
 	store_relaxed(&f->stretch, MAX(f->stretch, roundup(2 * size, FLASH_BLOCK)));
+	f->stretched_ms = monotonic_ms();
+}
+
+void
+flash_expect_value(struct flash *f, size_t size)
+{
+	for (unsigned i = 0; i < f->file_count; i++) {
+		struct flash_file *file = f->files[i];
+
+		if (size <= file->buffer.size / LARGE_PART || file_is_unusable(file))
+			continue;
+		lock_take(&file->lock);
+		stretch(file, MIN(size, file->value_max));
+		lock_release(&file->lock);
+	}
 }
 
 /* The writer calls this between two writes. */
 static void
-unstretch(struct flash_file *f)
+unstretch(struct flash_file *f, uint64_t now)
 {
 	struct write_ring larger = {0};
 
 	lock_take(&f->lock);
-	if (file_buffer_used(f) <= f->buffer.size / LARGE_PART) {
+	if (file_buffer_used(f) <= f->buffer.size / LARGE_PART &&
+	    now >= f->stretched_ms + STRETCH_MS) {
 		larger = f->ring;
 		switch_ring(f, f->buffer);
 		store_relaxed(&f->stretch, (size_t)0);
@@ -286,7 +303,7 @@ step(struct flash_file *f, uint64_t now)
 	if (failed != 0)
 		return now >= failed + RETRY_MS && recover(f);
 	if (load_relaxed(&f->stretch) != 0)
-		unstretch(f);
+		unstretch(f, now);
 	if (used >= WRITE_MAX || (used > 0 && now >= f->flushed_ms + FLUSH_MS)) {
 		const bool has_written = write_some(f, used < WRITE_MAX);
 

@@ -151,6 +151,17 @@ def a_journal_knows_the_files(path, chance):
     files_keep_their_items_in_any_order(path, chance, "--data-dir=%s/data" % path)
 
 
+def a_former_file_does_not_displace_its_successor(path, chance):
+    with memory_file() as option:
+        for file in ("a:32m", "b:32m"):
+            with serve_files(path, [file], option) as server:
+                model = Model(chance)
+                model.write(server, NAMES[:900])
+        with serve_files(path, ["a:32m", "b:32m"], option) as server:
+            server.wait_output("%s/a starts empty" % path)
+            model.expect(server)
+
+
 def a_file_that_returns_revives_nothing(path, chance, program=None):
     options, model = ["--data-dir=%s/data" % path, "--journal=keys"], Model(chance)
     with serve_files(path, ["a:32m", "b:32m"], *options) as server:
@@ -186,7 +197,8 @@ def the_rings_come_round(path, chance):
 
 STORIES = [the_files_fill_together, lists_as_people_write_them, each_file_is_checked, ext_path_leaves_out_a_refused_file,
            a_hung_disk_costs_only_its_items, a_failing_disk_costs_only_its_items, a_memory_file_knows_the_files, a_journal_knows_the_files,
-           a_file_that_returns_revives_nothing, the_last_release_uses_the_first_file, the_rings_come_round]
+           a_file_that_returns_revives_nothing, the_last_release_uses_the_first_file, the_rings_come_round,
+           a_former_file_does_not_displace_its_successor]
 
 if __name__ == "__main__":
     with preload.library("failing_flash"):

@@ -6,6 +6,7 @@
 
 import pathlib
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 import preload
@@ -94,6 +95,48 @@ def large_values_wait_for_a_slow_disk(path, chance):
         assert not evictions(server), figures(server)
 
 
+@full_story
+def forwarded_large_values_wait_too(path, chance):
+    disk = FlashDisk(path / "flash")
+    with restartable.Nodes(3, [*LARGE, "--placement=single", "--replicas=0"], {0: ["--flash=%s:256m" % disk.path]}) as cluster:
+        (primary, other, _), model = cluster.nodes, Model(chance)
+        with disk.writes(SLOW), other.connect() as c:
+            for key in keys(14):
+                model.values[key] = model.new_value(key, 10_000_000)
+                assert c.set(key, model.values[key]) == b"STORED\r\n"
+        assert not evictions(primary), figures(primary)
+        model.expect(other, paced=[primary])
+
+
+def a_large_load_displaces_small_values_to_flash(path, chance):
+    disk = FlashDisk(path / "flash")
+    with serve(path, *LARGE, size="256m") as server:
+        model = Model(chance)
+        write_unpaced(server, model, [23 * MIB])
+        while figures(server)["live_bytes"] < 50 * MIB and model.writes < 10000:
+            model.write(server, keys(500, b"small%d" % model.writes))
+        wait_on_disk(server)
+        with disk.writes(HANG):
+            model.expect(server, [b"large:0"], paced=[])
+        assert figures(server)["hits"] == 1 and not evictions(server), figures(server)
+
+
+def readers_wait_for_the_memory_of_other_replies(path, chance):
+    """The first two replies hold the memory until their clients read them."""
+    with serve(path, *LARGE, size="512m") as server:
+        model = Model(chance)
+        write_unpaced(server, model, [20 * MIB] * 6)
+        wait_on_disk(server)
+        readers = [server.connect() for _ in range(3)]
+        for number, c in enumerate(readers):
+            before = figures(server)["hits"]
+            c.send(b"get large:%d\r\n" % number)
+            if number < 2:
+                testlib.wait_for(lambda: figures(server)["hits"] > before, "a load")
+        time.sleep(1)  # longer than the timeout for a hung disk
+        assert all(c.read_value() == model.values[b"large:%d" % number] for number, c in enumerate(readers))
+
+
 def large_values_do_not_wait_for_a_hung_disk(path, chance):
     disk = FlashDisk(path / "flash")
     with serve(path, *LARGE, size="256m") as server, disk.writes(HANG):
@@ -147,7 +190,8 @@ def large_values_reach_a_returning_node(path, chance):
 
 STORIES = [ext_path_moves_what_extstore_moves, small_values_are_counted_and_logged, each_obstacle_is_counted, any_value_up_to_the_limit_moves,
            large_values_wait_for_a_slow_disk, large_values_do_not_wait_for_a_hung_disk, large_values_go_round_the_ring,
-           large_values_survive_a_crash_and_a_backup, large_values_reach_a_returning_node]
+           large_values_survive_a_crash_and_a_backup, large_values_reach_a_returning_node, forwarded_large_values_wait_too,
+           a_large_load_displaces_small_values_to_flash, readers_wait_for_the_memory_of_other_replies]
 
 if __name__ == "__main__":
     with preload.library("failing_flash"):
