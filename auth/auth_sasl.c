@@ -465,6 +465,12 @@ auth_sasl_step(struct auth_sasl_exchange **, const char *, struct slice, struct 
 	return AUTH_SASL_WRONG;
 }
 
+struct slice
+auth_sasl_known_user(void)
+{
+	return SLICE_LITERAL("");
+}
+
 void
 auth_sasl_exchange_free(struct auth_sasl_exchange **)
 {
