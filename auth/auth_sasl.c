@@ -25,6 +25,11 @@
 #define REALM_SIZE       256u
 #define LIST_SIZE        512u
 
+/* Without a mech_list, a client may use these. NTLM is left out: its LM response proves only the first
+ * 14 characters of a password, in any case. */
+#define DEFAULT_MECHANISMS                                                                         \
+	"PLAIN LOGIN CRAM-MD5 DIGEST-MD5 GSSAPI SCRAM-SHA-1 SCRAM-SHA-224 SCRAM-SHA-256 SCRAM-SHA-384 SCRAM-SHA-512"
+
 #define CALLBACK(id, function)                                                                     \
 	{                                                                                          \
 		id, (int (*)(void))(void (*)(void))(function), NULL                                \
@@ -38,8 +43,8 @@ static struct {
 	char lower_host[REALM_SIZE]; /* as saslpasswd2 uses it */
 	char full_host[REALM_SIZE];  /* with the domain, as libsasl2 uses it by default */
 	char known_user[USER_TEXT_MAX + 1 + REALM_SIZE];
-	char offered[LIST_SIZE];
-	bool limits_mechanisms; /* to OFFERED */
+	char listed[LIST_SIZE];         /* the usable mechanisms of mech_list */
+	const char *accepted, *offered; /* NULL until they are chosen */
 } sasl;
 
 static const char *
@@ -67,7 +72,7 @@ static int
 get_option(void *, const char *, const char *name, const char **value, unsigned *len)
 {
 	if (strcmp(name, "mech_list") == 0)
-		*value = sasl.limits_mechanisms ? sasl.offered : NULL;
+		*value = sasl.accepted;
 	else if (strcmp(name, "sasldb_path") == 0 && sasl.has_database)
 		*value = sasl_database_path(&sasl.database);
 	else
@@ -203,11 +208,11 @@ learn_host(void)
 	sasl_dispose(&conn);
 }
 
-/* Adds NAME to the offered mechanisms if it is among the INSTALLED. PLAIN needs no plugin. */
+/* Adds NAME to the listed mechanisms if it is among the INSTALLED. PLAIN needs no plugin. */
 static void
-offer(char *name, const char *installed)
+add_mechanism(char *name, const char *installed)
 {
-	const size_t len = strlen(sasl.offered);
+	const size_t len = strlen(sasl.listed);
 
 	for (char *p = name; *p != '\0'; p++)
 		*p = (char)toupper((unsigned char)*p);
@@ -215,32 +220,42 @@ offer(char *name, const char *installed)
 		log_warn("mech_list in %s: ignoring %s, which checks no password or is not "
 			 "installed (Debian: libsasl2-modules)",
 		    sasl.config.path, name);
-	else if (!has_word(sasl.offered, name))
+	else if (!has_word(sasl.listed, name))
 		(void)snprintf(
-		    sasl.offered + len, LIST_SIZE - len, "%s%s", len > 0 ? " " : "", name);
+		    sasl.listed + len, LIST_SIZE - len, "%s%s", len > 0 ? " " : "", name);
 }
 
-/* Without a mech_list, a client may use any mechanism, but is offered the one that works with every
- * source of passwords. */
 static bool
-choose_mechanisms(const char *wanted)
+read_mechanisms(const char *wanted)
 {
 	sasl_conn_t *conn = open_conn(sasl.host, NULL);
 	const char *installed = "";
 	char words[LIST_SIZE], *rest = words, *word;
 
-	(void)snprintf(words, sizeof(words), "%s", wanted != NULL ? wanted : "PLAIN");
+	(void)snprintf(words, sizeof(words), "%s", wanted);
 	if (conn != NULL)
 		(void)sasl_listmech(conn, NULL, "", " ", "", &installed, NULL, NULL);
 	while ((word = strsep(&rest, " \t,\"'")) != NULL && word[0] != '#') {
 		if (word[0] != '\0')
-			offer(word, installed);
+			add_mechanism(word, installed);
 	}
 	sasl_dispose(&conn);
-	sasl.limits_mechanisms = wanted != NULL;
-	if (sasl.offered[0] == '\0')
+	if (sasl.listed[0] == '\0')
 		log_error("mech_list in %s has no usable mechanism; add plain", sasl.config.path);
-	return sasl.offered[0] != '\0';
+	return sasl.listed[0] != '\0';
+}
+
+/* Only PLAIN works with every source of passwords, and with a password file. */
+static bool
+choose_mechanisms(bool beside_file)
+{
+	const char *wanted = option("mech_list");
+
+	if (wanted != NULL && !read_mechanisms(wanted))
+		return false;
+	sasl.accepted = wanted != NULL ? sasl.listed : DEFAULT_MECHANISMS;
+	sasl.offered = wanted != NULL && !beside_file ? sasl.listed : "PLAIN";
+	return true;
 }
 
 static bool
@@ -268,7 +283,6 @@ open_database(const char *path)
 	return sasl_database_init(&sasl.database, path != NULL ? path : DEFAULT_DATABASE);
 }
 
-/* A password file works only with PLAIN, so BESIDE_FILE the mech_list does not apply. */
 static bool
 start(const char *database, bool beside_file)
 {
@@ -282,12 +296,15 @@ start(const char *database, bool beside_file)
 	if (sasl.has_bad_config || (uses_database() && !open_database(database)))
 		return false;
 	learn_host();
-	if (!choose_mechanisms(beside_file ? NULL : option("mech_list")))
+	if (!choose_mechanisms(beside_file))
 		return false;
 	if (sasl.has_database)
 		log_notice(
 		    "SASL offers %s for the users in %s; a name without a realm means NAME@%s",
 		    sasl.offered, sasl.database.path, sasl.lower_host);
+	else
+		log_notice("SASL offers %s for the users that %s specifies", sasl.offered,
+		    sasl.config.path);
 	return true;
 }
 

@@ -168,6 +168,8 @@ class Database(WithDirectory):
             self.assertEqual(ask(one, 0x00, b"k")[0], REFUSED, "a new login ends the earlier one")
             for mechanism in b"ANONYMOUS", b"anon", b"EXTERNAL", b"NONE":
                 self.assertEqual(ask(other, AUTH, mechanism, b"alice")[0], REFUSED, mechanism)
+            for mechanism, status in (b"NTLM", REFUSED), (b"NT", REFUSED), (b"SCRAM-SHA-1", CONTINUE), (b"SCRAM-SHA-512", CONTINUE), (b"LOGIN", CONTINUE):
+                self.assertEqual(ask(other, AUTH, mechanism)[0], status, mechanism)
             for _ in range(20):  # These clients leave at any stage.
                 with server.connect() as client:
                     client.send(request(AUTH, b"CRAM-MD5") * 2)
@@ -205,8 +207,12 @@ class Database(WithDirectory):
 
     def test_beside_a_password_file(self):
         self.use_password_file("bob:secret\n")
-        with Server("-S") as server:
-            self.assert_logins(server, ["alice", "bob"], ["carol"])
+        for mechanisms in "plain", "cram-md5":
+            self.configure("mech_list: " + mechanisms)
+            with Server("-S") as server:
+                self.assert_logins(server, ["alice", "bob"], ["carol"])
+                self.assertEqual(ask(server.connect(), LIST), (0, b"PLAIN"))
+                self.assertEqual(ask(server.connect(), AUTH, b"CRAM-MD5")[0], CONTINUE if mechanisms == "cram-md5" else REFUSED)
         os.environ["MEMCACHED_SASL_PWDB"] = str(self.database)
         self.config.unlink()
         with Server("-S") as server:
