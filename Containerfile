@@ -11,15 +11,15 @@
 # podman build --target redis -t ringcache-redis .
 FROM debian:12-slim AS build
 # Debian 12 has no GCC 16, so configure chooses Clang.
-RUN apt-get update && apt-get install -y --no-install-recommends autoconf automake clang-22 libc6-dev libevent-dev libhiredis-dev libjansson-dev libluajit-5.1-dev liblzf-dev libssl-dev liburcu-dev liburing-dev libxxhash-dev libzstd-dev lua-cjson-dev make pkg-config systemtap-sdt-dev
+RUN apt-get update && apt-get install -y --no-install-recommends autoconf automake clang-22 libc6-dev libevent-dev libhiredis-dev libjansson-dev libluajit-5.1-dev liblzf-dev libsasl2-dev libssl-dev liburcu-dev liburing-dev libxxhash-dev libzstd-dev lua-cjson-dev make pkg-config systemtap-sdt-dev
 COPY . /src
 WORKDIR /src
-RUN autoreconf -fi && mkdir /build && cd /build && /src/configure --prefix=/usr --with-lua && make -j"$(nproc)" && make install-strip DESTDIR=/out
+RUN autoreconf -fi && mkdir /build && cd /build && /src/configure --prefix=/usr --with-lua --enable-sasl && make -j"$(nproc)" && make install-strip DESTDIR=/out
 
 FROM debian:12-slim AS programs
 # Volumes of the images of Redis and Valkey belong to user 999.
 RUN groupadd -o -r -g 999 redis && useradd -o -r -g redis -u 999 redis && useradd -o -r -g redis -u 999 valkey && install -d -o redis -g redis -m 1777 /data
-RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates libevent-2.1-7 libevent-core-2.1-7 libevent-extra-2.1-7 libevent-openssl-2.1-7 libhiredis0.14 libjansson4 libluajit-5.1-2 liblzf1 libssl3 liburcu8 liburing2 libxxhash0 lua-cjson libzstd1 redis-tools && rm -rf /var/lib/apt/lists/*
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates libevent-2.1-7 libevent-core-2.1-7 libevent-extra-2.1-7 libevent-openssl-2.1-7 libhiredis0.14 libjansson4 libluajit-5.1-2 liblzf1 libsasl2-2 libsasl2-modules libssl3 liburcu8 liburing2 libxxhash0 lua-cjson libzstd1 redis-tools && rm -rf /var/lib/apt/lists/*
 COPY --from=build /out/usr/bin /usr/bin
 COPY contrib/container /usr/local/bin
 RUN cd /usr/local/bin && chmod 755 docker-entrypoint.sh && for name in redis valkey; do ln -s /usr/bin/ringcached $name-server && ln -s /usr/bin/redis-cli $name-cli; done

@@ -149,10 +149,14 @@ AC_CHECK_HEADERS([sys/sdt.h], [],
 	[AC_MSG_NOTICE([sys/sdt.h is missing: building without static probes (Debian: systemtap-sdt-dev)])])
 
 AC_ARG_ENABLE([sasl],
-	[AS_HELP_STRING([--enable-sasl], [use libsasl2 for -S if no password file is given])])
-AS_IF([test "x$enable_sasl" = xyes],
-	[PKG_CHECK_MODULES([SASL], [libsasl2],
-		[AC_DEFINE([HAVE_SASL], [1], [Define to ask libsasl2 for passwords.])])])
+	[AS_HELP_STRING([--disable-sasl], [limit -S to password files (default: use libsasl2 if it is installed)])])
+have_sasl=no
+AS_IF([test "x$enable_sasl" != xno], [PKG_CHECK_MODULES([SASL], [libsasl2], [have_sasl=yes], [:])])
+AS_IF([test "x$have_sasl" = xyes],
+	[AC_DEFINE([HAVE_SASL], [1], [Define to ask libsasl2 for passwords.])],
+	[test "x$enable_sasl" = xyes],
+	[AC_MSG_ERROR([--enable-sasl requires libsasl2 (Debian: libsasl2-dev)])],
+	[AC_MSG_NOTICE([building without the users of saslpasswd2 (Debian: libsasl2-dev)])])
 
 AC_ARG_WITH([systemdsystemunitdir],
 	[AS_HELP_STRING([--with-systemdsystemunitdir@<:@=DIR@:>@],

@@ -471,7 +471,8 @@ auth_sasl_offers_plain(void)
 	return true;
 }
 
-bool auth_sasl_check(struct slice, struct slice)
+bool
+auth_sasl_check([[maybe_unused]] struct slice user, [[maybe_unused]] struct slice password)
 {
 	return false;
 }

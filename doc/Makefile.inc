@@ -44,6 +44,7 @@ nobase_dist_doc_DATA = \
 	doc/redis-differences.md \
 	doc/redis.md \
 	doc/regions.md \
+	doc/sasl.md \
 	doc/security.md \
 	doc/start-cache.md \
 	doc/start-queue.md \

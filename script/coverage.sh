@@ -33,7 +33,7 @@ coverage_by_directory() {
 
 # Failed tests do not prevent the report. The script of t/lib/coverage.ld requires GNU ld.
 step_coverage() {
-	run build-coverage "$step_limit" build_tree build/coverage "${common[@]}" --enable-coverage --enable-sasl CFLAGS=-O0 || return
+	run build-coverage "$step_limit" build_tree build/coverage "${common[@]}" --enable-coverage CFLAGS=-O0 || return
 	find build/coverage -name '*.counters' -delete
 	TEST_LIMIT=${TEST_LIMIT:-1800} tests check-coverage build/coverage check-coverage ${only[0]:+"COVERED=${only[*]}"} &&
 		run coverage-report "$step_limit" coverage_report || return

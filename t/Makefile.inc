@@ -186,7 +186,7 @@ check-sanitized-faults:
 
 # A whole run of script/test divides the tests among its builds. A script runs in the first of threads,
 # address and plain that has it, except for PLAIN_INSTEAD. These scripts check memory use, or require
-# gdb, mlockall or libsasl2, so they run in plain:
+# gdb or mlockall, or reload a file many times, so they run in plain:
 PLAIN_INSTEAD = t/cli/test_auth.py t/cli/test_lifecycle.py t/exec/probes.py t/hostile/memory_out.py \
 	t/http/api.py t/http/metrics.py t/io/event.py t/memory/% t/slab/compressed_items.py t/resp/neighbours.py
 # These tests generate load or measure hit ratios, which takes several times as long under a sanitizer:

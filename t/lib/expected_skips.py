@@ -156,7 +156,7 @@ EXPECTED = (
     (r"Kubernetes requires .*", lacks_kubernetes),  # nor most of its programs
     (r"there is no apt-get to fetch arm64 packages", lambda: not shutil.which("apt-get")),
     (r"no history of the releases: .*", lacks_history),
-    (r"built without libsasl2", lambda: not is_configured_with("--enable-sasl")),
+    (r"built without libsasl2", lambda: is_configured_with("--disable-sasl")),
     (r"sanitizers ignore mlockall|sanitizers have an allocator of their own|the sanitizer's memory is not the server's", is_sanitized),
     (r"cmocka: few_addresses", lambda: is_sanitized() or has_address_limit()),
     (r"cmocka: hot_key_is_not_written", lambda: is_configured_with("--enable-sanitize=thread")),

@@ -24,7 +24,7 @@ HOST_PROGRAMS = ("clang-22", TRIPLET + "-gcc", "qemu-system-aarch64", "cpio")
 KERNEL = "linux-image-arm64"
 PACKAGES = """
     libc6-dev libevent-dev libhiredis-dev libjansson-dev libluajit-5.1-dev liblzf-dev libssl-dev liburcu-dev
-    liburing-dev libxxhash-dev libzstd-dev lua-cjson-dev
+    libsasl2-dev liburing-dev libxxhash-dev libzstd-dev lua-cjson-dev
     busybox-static libmemcached-tools memcached openssl python3 redis-server""".split()
 NOT_IN_GUEST = re.compile(r"\.a$|^usr/(include|share/(doc|locale|man|perl))")
 

@@ -26,6 +26,7 @@ SCRIPT_TESTS += \
 	t/manual/redis_profile.py \
 	t/manual/redis_sentinel.py \
 	t/manual/regions.py \
+	t/manual/sasl.py \
 	t/manual/security.py \
 	t/manual/start_cache.py \
 	t/manual/start_queue.py \

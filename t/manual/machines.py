@@ -171,6 +171,7 @@ class Machines:
         command = ["ringcached", *testlib.MORE_ARGS, "-u", "ringcached", "--config=/etc/ringcached.conf",
                    *self.options(number)]
         variables = {"NOTIFY_SOCKET": str(place), "STATE_DIRECTORY": "/var/lib/ringcached"}
+        variables.update(re.findall(r"(?m)^(MEMCACHED_\w+)=(.*)$", (self.etc(number) / "default" / "ringcached").read_text()))
         with open(self.home / f"log{number}", "ab") as log, \
                 socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
             manager.bind(str(place))

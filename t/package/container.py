@@ -19,7 +19,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import debian  # noqa: E402
 import testlib  # noqa: E402
 
-debian.need("mmdebstrap", "nsenter", "unshare")
+debian.need("mmdebstrap", "nsenter", "unshare", "saslpasswd2")
 
 PORT, = testlib.free_ports(1)
 
@@ -105,16 +105,16 @@ def ask(line):
         return b""
 
 
-def serve(stage, arguments, line):
+def serve(stage, arguments, line, groups="--clear-groups"):
     """Starts the image's program, asks LINE, stops it as an engine does, and returns the answer."""
     user, group = stage.user.split(":")
-    system = debian.System(stage.root, ["setpriv", "--reuid=" + user, "--regid=" + group, "--clear-groups",
+    system = debian.System(stage.root, ["setpriv", "--reuid=" + user, "--regid=" + group, groups,
                                         "env", "-C", stage.directory, *stage.variables, *stage.entry, *arguments])
     try:
-        debian.wait_for(lambda: ask(b"version\r\n").startswith(b"VERSION"), "the server")
+        debian.wait_for(lambda: ask(b"PING\r\n").startswith((b"+PONG", b"-NOAUTH")), "the server")
         answer = ask(line)
         assert os.stat("/proc/%d/task" % system.first_pid()).st_uid != 0, "the server runs as root"
-        stage.run("/usr/local/bin/valkey-cli -p %d ping | grep PONG" % PORT)
+        stage.run("/usr/local/bin/valkey-cli -p %d ping | grep -e PONG -e NOAUTH" % PORT)
         os.kill(system.first_pid(), getattr(signal, stage.signal))
         assert system.outer.wait(timeout=debian.PATIENCE) in (0, 128 + 15), "status %d" % system.outer.returncode
     except BaseException:
@@ -137,6 +137,17 @@ def replace_redis(stage, redis):
         assert serve(image, command, b"INCR starts\r\n") == b":%d\r\n" % count, command
 
 
+def log_in_with_sasl(stage, more):
+    """As with the engine's --group-add. A mech_list without its plugin would stop the start."""
+    debian.add_sasl_users(stage.root)
+    stage.run("mkdir -p /etc/sasl2 && echo 'mech_list: cram-md5' >/etc/sasl2/memcached.conf")
+    groups = "--groups=%d" % debian.SASL_GROUP
+    assert serve(stage, ["memcached", "-S", *more], b"AUTH alice secret\r\n", groups) == b"+OK\r\n"
+    stage.variables.append("MEMCACHED_SASL_PWDB=/etc/passwords")
+    assert serve(stage, ["-S", *more], b"AUTH bob secret\r\n", groups) == b"+OK\r\n"
+    stage.variables.pop()
+
+
 def main():
     with debian.folder() as at:
         source = at + "/source"
@@ -147,6 +158,7 @@ def main():
         assert serve(stage, stage.arguments + more, b"set fruit 7 0 5\r\napple\r\n") == b"STORED\r\n"
         for option in ("--scripts", "--profile=redis"):
             assert serve(stage, [option, *more], debian.EVAL) == debian.EVAL_REPLY
+        log_in_with_sasl(stage, more)
 
         items = stage.root + "/items"
         os.mkdir(items)

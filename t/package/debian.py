@@ -20,6 +20,7 @@ PATIENCE = 120
 SCRIPT = b"return {ok = cjson.encode({cjson.decode('[6]')[1] * 7})}"
 EVAL = b"*3\r\n$4\r\nEVAL\r\n$%d\r\n%s\r\n$1\r\n0\r\n" % (len(SCRIPT), SCRIPT)
 EVAL_REPLY = b"+[42]\r\n"
+SASL_GROUP = 45
 
 MOUNTS = """
 set -e
@@ -69,6 +70,16 @@ def make_root(path, packages):
         if not os.path.exists(path + name):
             shutil.copy(name, path + name)
     shutil.copy("/etc/resolv.conf", path + "/etc/resolv.conf")
+
+
+def add_sasl_users(root):
+    """alice is in the database as Debian's sasl2-bin makes it, and bob in the file /etc/passwords. Their password is "secret"."""
+    subprocess.run(["saslpasswd2", "-p", "-a", "memcached", "-f", root + "/etc/sasldb2", "alice"], input=b"secret", check=True)
+    with open(root + "/etc/passwords", "w") as file:
+        file.write("bob@%s:secret\n" % os.uname().nodename)
+    for name in "/etc/sasldb2", "/etc/passwords":
+        os.chown(root + name, 0, SASL_GROUP)
+        os.chmod(root + name, 0o660)
 
 
 class System:

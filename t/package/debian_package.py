@@ -13,7 +13,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import debian  # noqa: E402
 import testlib  # noqa: E402
 
-debian.need("dpkg-buildpackage", "dh", "lintian", "mmdebstrap", "nsenter")
+debian.need("dpkg-buildpackage", "dh", "lintian", "mmdebstrap", "nsenter", "saslpasswd2")
 
 PORT, = testlib.free_ports(1)
 
@@ -66,6 +66,7 @@ def main():
                 file.write(options)
             print(system.run("dpkg", "--force-confold", "-i", "/new.deb"))
             story(system)
+            sasl_story(system)
             init_story(system)
         except BaseException:
             print(system.run("journalctl", "-u", "ringcached*", "-n", "40", "--no-pager", check=False))
@@ -126,6 +127,17 @@ def story(system):
     system.run("systemctl", "kill", "--signal=KILL", "ringcached")
     debian.wait_for(lambda: system.run("systemctl", "show", "--value", "-p", "NRestarts", "ringcached").strip() == "1", "a restart")
     debian.wait_for(lambda: ask(b"get berry\r\n") == b"VALUE berry 0 3\r\n", "the item after a crash")
+
+
+def sasl_story(system):
+    """The unit's user reads the database from within its sandbox."""
+    debian.add_sasl_users(system.path)
+    system.run("cp", "/etc/default/ringcached", "/default")
+    for user, line in (b"alice", "OPTIONS=-S"), (b"bob", "MEMCACHED_SASL_PWDB=/etc/passwords"):
+        system.run("sh", "-c", "echo %s >>/etc/default/ringcached && systemctl restart ringcached && systemctl reload ringcached" % line)
+        assert ask(b"AUTH %s secret\r\n" % user) == b"+OK\r\n"
+        assert ask(b"AUTH %s wrong\r\n" % user).startswith(b"-WRONGPASS")
+    system.run("sh", "-c", "mv /default /etc/default/ringcached && systemctl restart ringcached")
 
 
 def shell(system, command):

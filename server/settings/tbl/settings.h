@@ -83,7 +83,7 @@ SETTING(protocol, PROTOCOL, OPTION, ACTS, 'B', "protocol", BINDING_AUTO, 0, 0, "
     " -- or resp (only Redis clients), or memcached (no Redis clients)",
     "protocol to accept")
 SETTING(sasl, BOOL, OPTION, ACTS, 'S', "enable-sasl", false, 0, 0, "", "auth_enabled_sasl", NULL,
-    "require SASL PLAIN authentication and refuse the text protocol. Redis clients must send AUTH. Set MEMCACHED_SASL_PWDB to a file of user:password lines. See also --users")
+    "require SASL authentication and refuse the text protocol. Redis clients must send AUTH. The users are those of saslpasswd2, or of the file of user:password lines in MEMCACHED_SASL_PWDB. See also --users")
 SETTING(auth_file, STRING, OPTION, ACTS, 'Y', "auth-file", NULL, 0, 0, "file", "auth_enabled_ascii",
     NULL,
     "require authentication against this file of user:password lines and refuse the binary protocol. Redis clients must send AUTH. SIGHUP reloads the file. See also --users")
