@@ -2,6 +2,7 @@
 #include "cluster/health/failback_need.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "base/assert.h"
 #include "cluster/changes.h"
@@ -73,6 +74,10 @@ failback_is_needed(
 		    reason, FAILBACK_REASON_MAX, "%.*s %s", (int)name.len, name.ptr, fault);
 		return true;
 	}
+	/* WAIT counts only eligible holders. */
+	for (unsigned i = 0; i < f->count; i++)
+		if (f->nodes[i].awaits_replicas)
+			replicas = MAX(replicas, topology_options(t)->replicas);
 	/* One eligible holder is enough only if its failover would promote SELF (next_map.c). */
 	if (replicas == 0 && (topology_is_durable(t) || !changes_waits_skip_nobody(t)))
 		replicas = 1;

@@ -109,13 +109,16 @@ check_ring(const struct options *o, const struct topology *t)
 		    ring_kind_name(topology_kind(t)));
 }
 
-/* The job would wait for such a node, and delay its re-replication meanwhile. */
+/* The job would wait for such a node, and delay its re-replication meanwhile. A job ends the
+ * delay of a failback. */
 static void
-check_nodes(const struct topology *t)
+check_nodes(const struct topology *t, json_t *stats)
 {
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct slice name = topology_node_name(t, i);
 
+		if (node_figure(stats, name, "failback_wait_seconds") != NULL)
+			continue;
 		if (!topology_node(t, i)->eligible && !topology_node(t, i)->witness)
 			die(STATUS_REFUSED,
 			    REFUSED
@@ -208,7 +211,7 @@ change(const struct options *o, const struct arguments *a, const struct topology
 		place_key(&pin, label, t, o->redis_db, slice_of_string(a->words[0]));
 	if (option_text(o, OPTION_UNDO) == NULL)
 		pin.node = check_target(o, t, stats, a->words[a->count - 1]);
-	check_nodes(t);
+	check_nodes(t, stats);
 	tell_databases(o, t, &pin);
 	pin_append(&edit, &pin);
 	buffer_put(&edit, "", 1);

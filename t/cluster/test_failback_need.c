@@ -57,6 +57,8 @@ Test(failback_need, copies)
 	    {THREE, "", "", FEW, 1, 1, false},
 	    {THREE, "", "", "", 2, 0, true},
 	    {THREE, "", "", FEW, 2, 2, false},
+	    {THREE, "b:awaits_replicas", "1", FEW, 2, 0, true},
+	    {"a=h:1+~,b=h:2,c=h:3", "b:awaits_replicas", "1", "", 1, 0, true},
 	    {"a=h:1+~,b=h:2,c=h:3", "", "", "", 1, 0, true},
 	    {"a=h:1~,b=h:2~,c=h:3,d=h:4", "", "", FEW, 2, 0, false},
 	};

@@ -165,6 +165,30 @@ def writes_need_the_node():
         wait_failback(b, a)
 
 
+def a_wait_needs_the_node(replicas=1, own_options={2: ["--witness"]}):
+    """No other node can stand in."""
+    with voting.Nodes(3, [HOUR, "--replicas=%d" % replicas], own_options=own_options) as cluster:
+        a, b, _ = cluster.nodes
+        fail_over(cluster, b)
+        start_and_wait_delay(b)
+        with Resp(a.port, timeout=testlib.PATIENCE) as client:
+            testlib.wait_for(lambda: client.pipeline([["SET", "k", "v"], ["WAIT", replicas, 1000]]) == ["OK", replicas], "a confirmed write")
+
+
+@full_story
+def a_wait_needs_the_second_replica():
+    a_wait_needs_the_node(2, {})
+
+
+@full_story
+def a_move_ends_the_delay():
+    with voting.Nodes(3, [HOUR, *DURABLE]) as cluster:
+        c = cluster.nodes[2]
+        fail_over(cluster, c)
+        start_and_wait_delay(c)
+        assert [move["primary"] for move in cluster.ringctl("move", "k", c.name)["moves"]] == [c.name]
+
+
 @full_story
 def a_join_has_no_delay():
     with restartable.Nodes(3, [HOUR, restartable.STATE_DIR]) as cluster:
@@ -177,4 +201,5 @@ def a_join_has_no_delay():
 if __name__ == "__main__":
     restartable.run_overlapping([clients_reconnect_before_the_failback, a_short_absence_has_no_delay, an_operator_sees_and_ends_the_delay,
                                  another_node_stops, another_node_loses_power, another_node_prepares_to_stop, another_durable_node_crashes,
-                                 a_drain_waits_for_the_failback, writes_need_the_node, a_join_has_no_delay], __doc__)
+                                 a_drain_waits_for_the_failback, writes_need_the_node, a_wait_needs_the_node, a_wait_needs_the_second_replica,
+                                 a_move_ends_the_delay, a_join_has_no_delay], __doc__)

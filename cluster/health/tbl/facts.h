@@ -41,6 +41,7 @@ NUMBER(due_us)
 NUMBER(relayed_peers)
 NUMBER(failback_wait_seconds)
 NUMBER(reconnect_wait_ms)
+NUMBER(awaits_replicas)
 NUMBER(load_total_bytes)
 #undef TEXT
 #undef NUMBER

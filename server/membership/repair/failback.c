@@ -18,6 +18,9 @@
 
 #define ROUND_MS 200u
 
+/* How long a write that lacked a replica is reported. One that the crash itself stalled is older. */
+#define WANTED_MS 2000u
+
 /* A client that doubles its pause tries again within about the time for which it has tried so far. */
 #define LONG_ABSENCE_MS 5000u
 #define MARGIN_MS       2000u
@@ -40,6 +43,7 @@ struct failback {
 	/* Atomic. */
 	uint64_t ready_since; /* the polls run unless this is 0; earlier answers are outdated */
 	uint64_t seconds_left;
+	uint64_t replica_wanted_at;
 
 	struct lock lock;
 	struct peer_advice advice GUARDED_BY(lock);
@@ -93,6 +97,13 @@ failback_tell(const struct cluster *cl, struct stats_sink *sink)
 }
 
 /* ---------------------------------------------------------------- the cluster thread */
+
+void
+failback_note_wanted_replica(struct membership_thread *t)
+{
+	ASSERT(membership_thread_is_own(t));
+	store_relaxed(&t->failback->replica_wanted_at, monotonic_ms());
+}
 
 static bool
 is_enabled(const struct settings *s)
@@ -263,23 +274,39 @@ failback_worker_fini(struct worker *w)
 
 /* ---------------------------------------------------------------- a peer */
 
+/* Returns how long clients may still need to reconnect to the node of L, in milliseconds. */
+static uint64_t
+reconnect_wait(const struct link *l, uint64_t now)
+{
+	uint64_t returned;
+	const uint64_t absence = link_absence(l, &returned);
+	const uint64_t end = returned + MIN(absence + MARGIN_MS, DELAY_MAX_MS);
+
+	return absence > LONG_ABSENCE_MS && now < end ? end - now : 0;
+}
+
+static bool
+awaits_replicas(const struct cluster *cl)
+{
+	const struct failback *f = failback_of(cl);
+	const uint64_t at = f != NULL ? load_relaxed(&f->replica_wanted_at) : 0;
+
+	return at != 0 && monotonic_ms() < at + WANTED_MS;
+}
+
 size_t
 failback_write_advice(struct link *l, char *text, size_t size)
 {
 	struct worker *w = link_worker(l);
 	const struct topology *t = w->cluster->topology;
-	uint64_t absence, returned, end;
 	unsigned node;
 	size_t len;
 
 	if (link_role(l) != HANDSHAKE_PEER || !topology_find_id(t, link_node_id(l), &node) ||
 	    topology_node(t, node)->eligible || link_to(w, node) == NULL)
 		return 0;
-	absence = link_absence(link_to(w, node), &returned);
-	end = returned + MIN(absence + MARGIN_MS, DELAY_MAX_MS);
-	if (absence <= LONG_ABSENCE_MS || link_now(w) >= end)
-		return 0;
-	len = (size_t)snprintf(
-	    text, size, "reconnect_wait_ms %llu\n", (unsigned long long)(end - link_now(w)));
+	len = (size_t)snprintf(text, size, "reconnect_wait_ms %llu\nawaits_replicas %d\n",
+	    (unsigned long long)reconnect_wait(link_to(w, node), link_now(w)),
+	    awaits_replicas(w->server->cluster));
 	return len < size ? len : 0;
 }

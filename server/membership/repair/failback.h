@@ -31,6 +31,9 @@ void failback_fini(struct membership_thread *t);
  * asking. The cluster thread calls this at each tick while there may be voters. */
 bool failback_is_due(struct membership_thread *t, bool is_ready);
 
+/* A write on this node lacks a replica. For the cluster thread. */
+void failback_note_wanted_replica(struct membership_thread *t);
+
 /* The rest of the delay, rounded up; 0 unless the failback waits for nothing else. Any thread. */
 uint64_t failback_wait_seconds(const struct cluster *cl);
 
@@ -40,8 +43,8 @@ void failback_tell(const struct cluster *cl, struct stats_sink *sink);
 void failback_worker_tick(struct worker *w);
 void failback_worker_fini(struct worker *w);
 
-/* Appends a line to the statistics for the other end of L, if that is a node whose clients may not
- * have reconnected. Returns its length, which is 0 if it does not fit. */
+/* Appends lines to the statistics for the other end of L, if that node has no keys. Returns their
+ * length, which is 0 if they do not fit. */
 size_t failback_write_advice(struct link *l, char *text, size_t size);
 
 #endif

@@ -8,6 +8,7 @@
 #include "cluster/moves.h"
 #include "server/core/server.h"
 #include "server/membership/impl.h"
+#include "server/membership/repair/failback.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
@@ -315,9 +316,12 @@ replace_tick(struct membership_thread *t)
 	if (now < t->replace.next || !topology_find_id(top, t->cluster->node_id, &self))
 		return;
 	t->replace.next = now + LOOK_MS;
+	wanted = __atomic_exchange_n(&t->cluster->replica_wanted, false, __ATOMIC_RELAXED);
+	if (wanted)
+		failback_note_wanted_replica(t);
 	/* A primary that is down cannot fill a new replica, and the voters would take the empty
 	 * replica as a reason not to wait for that primary's memory file. */
-	wanted = (__atomic_exchange_n(&t->cluster->replica_wanted, false, __ATOMIC_RELAXED) ||
+	wanted = (wanted ||
 		     (topology_is_durable(top) && !job_board_runs(&t->cluster->job) &&
 			 !is_failback_near(t))) &&
 	    votes_rule(t->cluster) &&

@@ -367,6 +367,8 @@ static const struct stats_figure node_figures[] = {
 	"time until the node fails back, while --failback-delay makes it wait", false},
     {"reconnect_wait_ms", STATS_GAUGE, "milliseconds",
 	"time that clients may still need to reconnect to the node that was asked", false},
+    {"awaits_replicas", STATS_GAUGE, "number",
+	"1 if writes lack replicas; told only to a node that has no keys", false},
     {"stop_state", STATS_TEXT, "", "progress of ringctl prepare-stop", false},
     {"stop_in_turn", STATS_GAUGE, "number", "1 if the other nodes are to go on", false},
     {"stop_blocked", STATS_TEXT, "", "why the node cannot stop yet", false},
