@@ -27,7 +27,7 @@ func connect(mode string, ports []string) error {
 	} else {
 		client = redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: seeds})
 	}
-	return client.Ping().Err()
+	return client.Echo("up").Err()
 }
 
 func scan(pattern string) (keys []string, err error) {
@@ -49,7 +49,7 @@ func scan(pattern string) (keys []string, err error) {
 	// This version cannot parse the reply to COMMAND of Redis 6 or later. So it has no slot map and no
 	// ForEachMaster, and knows the primaries only from redirections.
 	err = cluster.ForEachNode(func(node *redis.Client) error {
-		if node.Ping().Err() != nil {
+		if node.Echo("up").Err() != nil {
 			return nil
 		}
 		return scanNode(node)

@@ -20,7 +20,7 @@ class Requests:
             self.client = redis.RedisCluster(startup_nodes=[redis.cluster.ClusterNode(*seed) for seed in SEEDS], reinitialize_steps=1, **LOGIN)
         else:
             self.client = redis.Sentinel(SEEDS, sentinel_kwargs=LOGIN, **LOGIN).master_for("mymaster")
-        return [self.client.ping()]
+        return [self.client.exists("up")]
 
     def set(self, key, value):
         return [self.client.set(key, value)]

@@ -21,7 +21,7 @@ $stdout.sync = true
 $stdin.each_line do |line|
   name, *words = line.split
   result = case name
-           when 'connect' then (client = new_client).ping
+           when 'connect' then (client = new_client).get('up')
            when 'set', 'get', 'publish' then client.public_send(name, *words)
            when 'scan' then client.scan_each(match: words[0], count: 100).to_a
            when 'pipeline' then client.pipelined { |batch| words.each { |key| batch.incr(key) } }

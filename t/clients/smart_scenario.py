@@ -177,7 +177,7 @@ class Nodes(redis_nodes.RedisNodes):
     """Three nodes, of which the master of the sentinels is to crash."""
 
     def __init__(self, options, password=None):
-        self.options = ["-m", "64", "--scripts", *options]
+        self.options = ["-m", "64", "--scripts", "--failback-delay=0", *options]  # A delay would only add time.
         super().__init__(3, self.options)
         self.password = password
         self.environment = {"APP_PASSWORD": password, "SSL_CERT_FILE": testlib.certificate(), "NODE_EXTRA_CA_CERTS": testlib.certificate()} if password else {}
@@ -264,7 +264,8 @@ def write_through(applications, event, allowed_errors, may_be_lost=False):
 
 
 def check_all(nodes, applications, direct):
-    """Nothing may fail. The commands of the modes in DIRECT must go straight to their primary."""
+    """Nothing may fail. The commands of the modes in DIRECT must go straight to their primary.
+    So a library that gives no name must send no PING: see may_not_know in server/resp/slots/redirect.c."""
     before = nodes.forwarded()
     for_each([application for application in applications if application.mode in direct], Application.use_keys)
     assert nodes.forwarded() == before, "%d commands were forwarded" % (nodes.forwarded() - before)
