@@ -8,6 +8,7 @@
 #include "cluster/agreement/stale.h"
 #include "server/membership/epochs/publish.h"
 #include "server/membership/impl.h"
+#include "server/membership/repair/failback.h"
 #include "t/lib/nodes.h"
 #include "t/lib/unit.h"
 
@@ -31,6 +32,7 @@ scene_begin(struct scene *s, unsigned count, unsigned replicas)
 	s->thread = (struct membership_thread){.cluster = s->cluster, .wake_fd = -1, .met_fd = -1};
 	TAILQ_INIT(&s->thread.dials);
 	known_init(&s->thread.known, s->cluster);
+	assert_true(failback_init(&s->thread));
 	s->cluster->thread = &s->thread;
 	node_worker(&s->nodes, 0)->wake_fd = eventfd(0, EFD_NONBLOCK);
 }
@@ -54,6 +56,7 @@ scene_end(struct scene *s)
 	w->wake_fd = -1;
 	topology_free(&s->thread.postponed);
 	known_fini(&s->thread.known);
+	failback_fini(&s->thread);
 	nodes_fini(&s->nodes);
 	stale_ownership_free(&s->cluster->stale);
 	stale_ownership_free(&s->cluster->retired);

@@ -94,12 +94,12 @@ record_number(struct stats_sink *sink, const struct stats_figure *figure,
 	record(sink, figure, label);
 }
 
-/* A number that comes as a text is one with decimals; of settings some are whole. */
+/* A number that comes as a text is one with decimals; of settings some are whole, or -1. */
 static void
 record_text(struct stats_sink *sink, const struct stats_figure *figure,
     const struct stats_label *label, struct slice value)
 {
-	for (size_t i = 0; i < value.len && figure->kind != STATS_TEXT; i++)
+	for (size_t i = slice_is(value, "-1"); i < value.len && figure->kind != STATS_TEXT; i++)
 		assert_non_null(strchr("0123456789.", value.ptr[i]));
 	record(sink, figure, label);
 }
