@@ -8,6 +8,7 @@ import time
 import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import modes  # noqa: E402
 import restartable  # noqa: E402
 import testlib  # noqa: E402
 import voting  # noqa: E402
@@ -32,7 +33,8 @@ def fail_over(cluster, node):
 
     def has_stand_in(peer):
         return "+" in "".join(voting.topology(peer)[1]) and voting.own_stats(peer)["underreplicated_ratio"] == "0.0000"
-    if "--durable" in node.options and not any("--witness" in peer.options for peer in cluster.nodes):
+    can_stand_in = "--replicas=2" not in node.options and not any("--witness" in peer.options for peer in cluster.nodes)
+    if can_stand_in and ("--durable" in node.options or modes.MODE == "durable"):
         testlib.wait_for(lambda: all(map(has_stand_in, cluster.running())), "re-replication")
 
 
@@ -58,7 +60,7 @@ def clients_reconnect_before_the_failback():
         seed, returning = cluster.redis_ports[0].cluster, cluster.redis_ports[2].cluster
         slots = entry_of(seed, returning)[1]
         fail_over(cluster, c)
-        assert entry_of(seed, returning) == ({"master", "fail"}, [])
+        testlib.wait_for_value(lambda: entry_of(seed, returning), ({"master", "fail"}, []), "the failed node's entry")
         time.sleep(LONG_ABSENCE + 0.5)
         assert 0 < start_and_wait_delay(c) <= 35
         flags, present = entry_of(seed, returning)
@@ -66,7 +68,8 @@ def clients_reconnect_before_the_failback():
             assert client.call("PING") == "PONG"
         assert flags == {"master"} and (present == [] or not seconds_left(c))
         wait_failback(c, a)
-        assert entry_of(seed, returning)[1] == slots and "without further delay" not in c.output()
+        testlib.wait_for_value(lambda: entry_of(seed, returning)[1], slots, "the node's slots")
+        assert "without further delay" not in c.output()
 
 
 def a_short_absence_has_no_delay():
@@ -184,9 +187,10 @@ def a_wait_needs_the_second_replica():
 def a_move_ends_the_delay():
     with voting.Nodes(3, [HOUR, *DURABLE]) as cluster:
         c = cluster.nodes[2]
+        key = next(key for key in KEYS if cluster.by_role(key)[0] is not c).decode()
         fail_over(cluster, c)
         start_and_wait_delay(c)
-        assert [move["primary"] for move in cluster.ringctl("move", "k", c.name)["moves"]] == [c.name]
+        assert [move["primary"] for move in cluster.ringctl("move", key, c.name)["moves"]] == [c.name]
 
 
 @full_story

@@ -110,15 +110,17 @@ def restarts(*_):
     with tempfile.TemporaryDirectory() as path:
         os.chmod(path, 0o777)
         for options, how in (([f"--data-dir={path}/journal", "--sync=always"], signal.SIGKILL), (["-e", path + "/memory"], signal.SIGUSR1)):
-            with testlib.ringcached([*OPTIONS, *options]) as server, Resp(server.port) as c:
-                fill(c)
-                check_filled(c)
+            with testlib.ringcached([*OPTIONS, *options]) as server:
+                with Resp(server.port) as c:
+                    fill(c)
+                    check_filled(c)
                 server.stop(how)
-            with testlib.ringcached([*OPTIONS, *options]) as server, Resp(server.port) as c:
-                check_filled(c)
-                assert c.call("FLUSHALL") == "OK"
-                run(c, "", "SELECT 1", "SET k v")
-                testlib.wait_for(lambda: info(c, "keyspace") == {"db1": "keys=1,expires=0,avg_ttl=0,subexpiry=0"}, "the counts after a flush")
+                server.restart()
+                with Resp(server.port) as c:
+                    check_filled(c)
+                    assert c.call("FLUSHALL") == "OK"
+                    run(c, "", "SELECT 1", "SET k v")
+                    testlib.wait_for(lambda: info(c, "keyspace") == {"db1": "keys=1,expires=0,avg_ttl=0,subexpiry=0"}, "the counts after a flush")
 
 
 def failover(cluster, _):
