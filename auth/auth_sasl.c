@@ -424,7 +424,7 @@ auth_sasl_step(struct auth_sasl_exchange **exchange, const char *mechanism, stru
 	*exchange = (struct auth_sasl_exchange *)conn;
 	if (result != SASL_CONTINUE)
 		return result == SASL_OK ? AUTH_SASL_RIGHT : AUTH_SASL_WRONG;
-	*challenge = slice_of(out, out_len);
+	*challenge = slice_of(out != NULL ? out : "", out_len);
 	return AUTH_SASL_CONTINUES;
 }
 
