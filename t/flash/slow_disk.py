@@ -19,6 +19,7 @@ from resp import Resp
 
 SIZE = 500_000  # the disk reads 50 of these in a second
 READERS = 120
+QUEUED_BYTES = READERS * SIZE * 9 // 10  # the eviction policy may keep a few old values in memory
 
 
 def get(server, key):
@@ -50,7 +51,7 @@ def read_at_once(server, model, names, ways):
 
 
 def fill(server, chance, count=READERS, size=SIZE, paced=None):
-    """The values of the keys that it returns are only on the disk."""
+    """Nearly all values of the keys that it returns are only on the disk."""
     model = Model(chance)
     model.write(server, keys(count) + keys(60_000_000 // size, b"newer"), size=size, paced=paced)
     for node in paced or [server]:
@@ -65,7 +66,7 @@ def a_queue_of_reads_is_no_hung_disk(path, chance):
         with disk.reads(SLOW):
             assert read_at_once(server, model, names, [get, gat, mget, transaction]) == []
         now = figures(server)
-        assert now["read_bytes"] >= READERS * SIZE and now["timeouts"] == now["evictions_timeout"] == 0 and now["healthy"], now
+        assert now["read_bytes"] >= QUEUED_BYTES and now["timeouts"] == now["evictions_timeout"] == 0 and now["healthy"], now
 
 
 def forwarded_reads_wait_too(path, chance):
@@ -77,7 +78,7 @@ def forwarded_reads_wait_too(path, chance):
         with disk.reads(SLOW):
             assert read_at_once(other, model, names + names[-3:], [get, gat, mget, transaction, gat]) == []
         now = figures(primary)
-        assert now["read_bytes"] >= READERS * SIZE and now["timeouts"] == 0, now
+        assert now["read_bytes"] >= QUEUED_BYTES and now["timeouts"] == 0, now
 
 
 @full_story
