@@ -8,7 +8,6 @@ import base64
 import contextlib
 import json
 import pathlib
-import signal
 import sys
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / name) for name in ("lib", "upgrade")]
@@ -19,7 +18,7 @@ import restartable
 import testcluster
 import testlib
 import voting
-from flash_checks import MEMORY_MB, TEN_TIMES, Model, directory, evictions, figures, keys, serve, wait_figure, wait_on_disk
+from flash_checks import MEMORY_MB, TEN_TIMES, Model, directory, evictions, figures, keys, serve, stubs_among, wait_figure, wait_on_disk
 from flash_disks import HANG, FlashDisk
 from forms import full_story, sized
 from resp import Resp
@@ -98,15 +97,15 @@ def forwarded_reads_come_back_to_stubs(path, chance):
     with nodes(path, 2) as cluster, contextlib.ExitStack() as stack:
         model, (a, b) = Model(chance), cluster.nodes
         write(cluster, model, names := keys(750))
-        first, second, *others = cold = cluster.keys_of(a, among=names[:16])
+        first, second, *others = cold = cluster.keys_of(a, among=stubs_among(b, names[:16]))
+        assert len(others) > 1, cold
         values = model.values
         replies = {b"mg %s v\r\n" % first: b"VA %d\r\n%s\r\n" % (len(values[first]), values[first]),
                    b"*2\r\n$3\r\nGET\r\n$%d\r\n%s\r\n" % (len(second), second): b"$%d\r\n%s\r\n" % (len(values[second]), values[second]),
                    b"get %s\r\n" % b" ".join(others):
                    b"".join(b"VALUE %s 0 %d\r\n%s\r\n" % (key, len(values[key]), values[key]) for key in others) + b"END\r\n"}
         clients = {request: stack.enter_context(b.connect()) for request in replies}
-        a.signal(signal.SIGSTOP)
-        stack.callback(a.signal, signal.SIGCONT)
+        stack.enter_context(a.standing_still())
         for request, c in clients.items():
             c.send(request)
         for request, c in clients.items():

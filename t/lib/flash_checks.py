@@ -63,6 +63,15 @@ def evictions(server):
     return {name: value for name, value in (counters | {"evictions": int(server.stats()["evictions"])}).items() if value}
 
 
+def stubs_among(server, names):
+    """Those of NAMES whose values are on flash. Each value must fit one chunk.
+
+    Age does not decide it: a victim gets another round in memory if its page is being moved."""
+    with server.connect() as c:
+        items, slabs = c.metadump(), c.stats("slabs")
+    return [key for key in names if int(slabs["%d:chunk_size" % int(items[key][b"cls"])]) < int(items[key][b"size"])]
+
+
 def wait_figure(server, name, expected):
     testlib.wait_for_value(lambda: figures(server)[name], expected, name)
 
