@@ -142,23 +142,24 @@ def a_second_replica_that_needs_a_copy_delays_no_write():
 
 
 def a_replica_without_room_is_voted_out_and_returns():
+    """The copies exceed the replica's 16 MB together with its write reserve of 8 MB."""
     with restartable.Nodes(3, QUEUE) as cluster:
         primary, replica, third = roles(cluster)
         restart_with(cluster, replica, "-m", "16", "--memory-ceiling=16")
         fill(primary, 5000)
-        copies = ["batch%d" % number for number in range(4)]
+        copies = ["batch%d" % number for number in range(6)]
         with Resp(third.port) as c:
             c.pipeline([["MULTI"], *(["COPY", "queue", name] for name in copies), ["DEL", "queue"], ["EXEC"]])
         restartable.wait_failover(cluster.nodes, replica)
         voting.wait_stat([replica], "health", "incomplete")
-        assert insist(third, "LPOP", "batch3") == job(0)
+        assert insist(third, "LPOP", copies[-1]) == job(0)
         insist(third, "RPUSH", "queue", "job")
-        insist(third, "DEL", *copies[:3])
+        insist(third, "DEL", *copies[:-1])
         wait_whole(cluster)
         voting.wait_stat([replica], "ready", 1)
         voting.stop(primary, how=signal.SIGKILL)
         restartable.wait_failover([third], primary)
-        assert insist(third, "LLEN", "batch3") == 4999
+        assert insist(third, "LLEN", copies[-1]) == 4999
 
 
 def a_refusal_outlasts_a_restart():
