@@ -174,7 +174,9 @@ def writes_wait_at_the_bound():
             time.sleep(1.3)
             for c, commands in requests:
                 c.socket.sendall(b"".join(encode(*words) for words in commands))
-            assert is_silent(*(c for c, _ in requests)) and reader.call("GET", keys[6]) == b"1"
+            is_held = is_silent(*(c for c, _ in requests))
+            assert (reply := reader.call("GET", keys[6])) == b"1", reply
+            assert is_held, "a write has not waited"
             assert not set(cluster.nodes[0].connect().metadump()) & {key.encode() for key in keys[:6]}
         for c, commands in requests:
             replies = [c.read() for _ in commands]

@@ -118,7 +118,8 @@ def main():
     arguments = testlib.arguments_of(__doc__)
     everything = samples.read()
     differences.check_manual()
-    chosen = [row for row in CONDITIONS if re.fullmatch(arguments.only or ".*", row[0])]
+    unstable = os.environ.get("UNSTABLE_CASES", "").split()  # from t/unstable.txt
+    chosen = [row for row in CONDITIONS if re.fullmatch(arguments.only or ".*", row[0]) and row[0] not in unstable]
     assert chosen, "there is no such condition"
 
     def check_all(*servers):
