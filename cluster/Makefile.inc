@@ -52,6 +52,7 @@ cluster_libcluster_a_SOURCES = \
 cluster_libcluster_a_SOURCES += \
 	cluster/health/capacity.c cluster/health/capacity.h \
 	cluster/health/causes.c cluster/health/causes.h \
+	cluster/health/exposure.c cluster/health/exposure.h \
 	cluster/health/facts.c cluster/health/facts.h \
 	cluster/health/failback_need.c cluster/health/failback_need.h \
 	cluster/health/problems.c cluster/health/problems.h \

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "cluster/health/capacity.h"
+#include "cluster/health/exposure.h"
 #include "cluster/health/remedy.h"
 
 #define NAMED_MAX 3u /* a summary only counts more nodes than this */
@@ -162,6 +163,22 @@ put_capacity(struct json *j, const struct facts *f)
 	json_close(j, '}');
 }
 
+static void
+put_loss(struct json *j, const struct facts *f)
+{
+	struct buffer text = {0};
+
+	exposure_describe(f, &text);
+	if (text.len == 0) {
+		json_put_null(j, "loss");
+	} else {
+		json_open(j, "loss", '{');
+		json_put_string(j, "text", buffer_bytes(&text));
+		json_close(j, '}');
+	}
+	buffer_fini(&text);
+}
+
 void
 problems_write_json(struct json *j, const struct facts *f)
 {
@@ -173,4 +190,5 @@ problems_write_json(struct json *j, const struct facts *f)
 			put_problem(j, f, cause);
 	json_close(j, ']');
 	put_capacity(j, f);
+	put_loss(j, f);
 }

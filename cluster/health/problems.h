@@ -21,7 +21,7 @@ struct problem {
 void problem_init(struct problem *p, const struct facts *f, enum cause cause);
 void problem_fini(struct problem *p);
 
-/* Writes the members "problems" and "capacity" of server/http/openapi.json. */
+/* Writes the members "problems", "capacity" and "loss" of server/http/openapi.json. */
 void problems_write_json(struct json *j, const struct facts *f);
 
 #endif

@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "base/monotonic.h"
+#include "cluster/health/exposure.h"
 #include "cluster/health/problems.h"
 #include "server/core/accept.h"
 #include "server/core/clock.h"
@@ -172,6 +173,8 @@ examine_pools(struct exam *e, const struct server *server)
 		e->own->observed |= cause_if(PROBLEM_FLASH_STRANDED,
 		    store_stubs_in(server->store, slot) > 0 &&
 			!flash_pool_is_eligible(&s.pool, s.eviction));
+		e->own->pools_without_journal +=
+		    server->journal != NULL && s.pool.journal == QUOTA_OFF;
 		if (server->settings->durable) {
 			e->own->evicting_pools += s.eviction != STORE_EVICT_NONE;
 			e->own->unjournaled_pools += s.pool.journal == QUOTA_OFF;
@@ -340,6 +343,18 @@ exam_fini(struct exam *e)
 	free(e->facts);
 }
 
+static enum persistence
+persistence_of(const struct settings *s)
+{
+	if (s->data_dir == NULL)
+		return s->memory_file != NULL ? PERSISTENCE_MEMORY_FILE : PERSISTENCE_NONE;
+	if (s->journal == JOURNAL_KEYS)
+		return PERSISTENCE_JOURNAL_KEYS;
+	if (s->sync == JOURNAL_SYNC_NEVER)
+		return PERSISTENCE_SYNC_NEVER;
+	return s->sync == JOURNAL_SYNC_ALWAYS ? PERSISTENCE_SYNC_ALWAYS : PERSISTENCE_SYNC_SECOND;
+}
+
 void
 checkup_tell(struct worker *w, struct stats_sink *sink)
 {
@@ -353,6 +368,12 @@ checkup_tell(struct worker *w, struct stats_sink *sink)
 	    "item memory that is left before the node evicts or refuses writes");
 	STAT_TEXT(problems, TEXT, "", causes_write(e.causes, text),
 	    "causes of the node's problems, separated by commas, or none");
+	STAT_TEXT(persistence, TEXT, "",
+	    slice_of_string(persistence_name(persistence_of(w->server->settings))),
+	    "what keeps the items across a restart");
+	if (e.own->pools_without_journal > 0)
+		STAT(pools_without_journal, GAUGE, "number", e.own->pools_without_journal,
+		    "pools with journal=no");
 	if (e.full_pools.len > 0)
 		STAT_TEXT(full_pools, TEXT, "", e.own->full_pools,
 		    "pools that refuse writes at their maximum");

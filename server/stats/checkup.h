@@ -24,7 +24,7 @@ struct worker;
 struct checkup *checkup_new(void);
 void checkup_free(struct checkup **checkup);
 
-/* Reports `problems`, their details and `writable_bytes`. The thread of W. */
+/* Reports `problems`, their details, `writable_bytes` and `persistence`. The thread of W. */
 void checkup_tell(struct worker *w, struct stats_sink *sink);
 
 /* W has refused a write because the key has the maximum size. Counts that, too. */

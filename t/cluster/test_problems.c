@@ -1,8 +1,10 @@
 /* t/cluster/test_problems.c: the diagnosis from statistics, also those of older and newer releases. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cluster/health/capacity.h"
+#include "cluster/health/exposure.h"
 #include "cluster/health/problems.h"
 
 #define THREE  "a=h:1,b=h:2,c=h:3"
@@ -128,4 +130,76 @@ Test(problems, the_fullest_holder_limits_the_capacity)
 	    "a:limit_maxbytes 9000;a:problems none;a:writable_bytes 50;c:limit_maxbytes 1");
 	cr_assert(capacity_of(facts, &c));
 	cr_expect_eq(c.writable, 50);
+}
+
+#define ALL(line) "a:" line ";b:" line ";c:" line ";"
+#define VOTING    ALL("voters 3") ALL("voters_heard 3")
+#define SECOND    VOTING ALL("persistence sync_second")
+#define ALWAYS    VOTING ALL("persistence sync_always")
+
+static void
+expect_loss(const char *lines, const char *part)
+{
+	struct buffer text = {0};
+
+	exposure_describe(facts, &text);
+	cr_expect(*part == '\0'
+		? text.len == 0
+		: memmem(buffer_bytes(&text).ptr, text.len, part, strlen(part)) != NULL,
+	    "%s: %.*s", lines, (int)text.len, buffer_bytes(&text).ptr);
+	buffer_fini(&text);
+}
+
+Test(problems, a_failure_loses_what_the_weakest_node_can_lose)
+{
+	static const struct {
+		bool durable;
+		const char *lines, *part;
+	} rows[] = {
+	    {false, VOTING ALL("persistence none"),
+		"few ms of writes; a crash of all nodes, all items"},
+	    {false, VOTING ALL("persistence memory_file"), "a crash of all nodes, all items"},
+	    {false, ALL("persistence none"), "if it restarts before ringctl failover"},
+	    {false, SECOND, "few ms of writes; a crash of all nodes, up to 2 s of writes and"},
+	    {false, SECOND ALL("sync_replicas 1"), "failure can lose no acknowledged write;"},
+	    {false, SECOND "a:sync_replicas 1", "few ms"},
+	    {false, SECOND "b:persistence sync_never", "about 30 s"},
+	    {false, SECOND "b:journal_state failed", "until the journal has recovered"},
+	    {false, SECOND "b:pools_without_journal 1", "journal=no"},
+	    {false, SECOND C_DOWN, "now have no replica"},
+	    {false, ALWAYS, "no acknowledged write; a crash of all nodes, the items of nodes that"},
+	    {true, ALWAYS, "all nodes loses no acknowledged write"},
+	    {true, ALWAYS "c:persistence sync_second",
+		"about 1 s of writes; a crash of all nodes, up to 2 s"},
+	    {true, SECOND ALL("sync_replicas 1"), "all nodes loses no acknowledged write"},
+	    {true, ALWAYS "b:lacks_writes 1", "A lost disk can lose"},
+	    {true, "a:persistence sync_always;b:persistence sync_always", ""},
+	    {false, SECOND "b:persistence stone", ""},
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		given(THREE, rows[i].durable, rows[i].lines);
+		expect_loss(rows[i].lines, rows[i].part);
+	}
+	given(THREE "!", true, ALWAYS "c:persistence none");
+	expect_loss("a witness", "loses no acknowledged write");
+}
+
+Test(problems, a_standalone_server_loses_what_it_has_not_saved)
+{
+	static const char *const rows[][2] = {
+	    {"uptime 1", ""},
+	    {"persistence none", "A restart or a crash loses all items"},
+	    {"persistence memory_file", "a clean restart keeps them"},
+	    {"persistence journal_keys", "last 5 minutes"},
+	    {"persistence sync_second", "up to 2 s of writes; a lost disk, all items"},
+	    {"persistence sync_always;journal_state full", "no acknowledged write; a lost disk"},
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		free(facts);
+		facts = facts_new(NULL, 1000);
+		take(slice_of_string(rows[i][0]));
+		expect_loss(rows[i][0], rows[i][1]);
+	}
 }

@@ -56,7 +56,7 @@
 #include "server/users/users.h"
 
 /* Room for the lines of one node. */
-#define FIGURES_MAX 3240u
+#define FIGURES_MAX 3456u
 
 /* ---------------------------------------------------------------- this node's figures */
 
@@ -356,6 +356,8 @@ static const struct stats_figure node_figures[] = {
 	"item memory that is left before the node evicts or refuses writes", false},
     {"problems", STATS_TEXT, "", "causes of the node's problems, separated by commas, or none",
 	false},
+    {"persistence", STATS_TEXT, "", "what keeps the items across a restart", false},
+    {"pools_without_journal", STATS_GAUGE, "number", "pools with journal=no", false},
     {"full_pools", STATS_TEXT, "", "pools that refuse writes at their maximum", false},
     {"pause", STATS_TEXT, "", "what pauses the clients", false},
     {"cannot_store", STATS_TEXT, "", "why the node lacks room for some of its items", false},

@@ -92,6 +92,10 @@ NODE_STAT(durable, GAUGE, "number", server->settings->durable,
 NODE_STAT(sync_always, GAUGE, "number",
     server->settings->data_dir != NULL && server->settings->sync == JOURNAL_SYNC_ALWAYS,
     "1 if the node runs with --sync=always")
+NODE_STAT(
+    sync_replicas, GAUGE, "nodes", server->settings->sync_replicas, "value of --sync-replicas")
+NODE_STAT(last_backup_timestamp, GAUGE, "seconds", load_relaxed(&server->last_backup),
+    "Unix time at which the last backup was completed, or 0 if none was since the process started")
 NODE_STAT(withheld, GAUGE, "number", load_relaxed(&server->cluster->withheld),
     "1 while the node serves no keys because it is recovering or incomplete, otherwise 0")
 NODE_STAT(incomplete, GAUGE, "number", load_relaxed(&server->cluster->incomplete),
