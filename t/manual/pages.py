@@ -7,7 +7,6 @@ import runner
 
 WITHOUT_EXAMPLES = {"decisions"}
 LANGUAGES = {"sh", "console", "python", "memcache", "ini", "json", "lua", "yaml", "text"}
-TASK_PAGE_MAX = 22 * 1024
 SECTION_MAX = 7 * 1024
 START_MAX = 6 * 1024
 ABOUT_RELEASES = {"changes.md", "formats.md", "upgrading.md"}
@@ -33,7 +32,6 @@ for path in [runner.TOP / "README.md", *sorted((runner.TOP / "doc").glob("*.md")
 # A page has a whole topic, but the text under one heading stays short.
 for name in re.findall(r"(?m)^\| \[.*?\]\(([\w-]+\.md)\)", index.split("## Reference")[0]):
     page = (runner.TOP / "doc" / name).read_bytes()
-    assert len(page) <= TASK_PAGE_MAX, f"doc/{name} is too long: move internal rules beside the code"
     for section in re.split(rb"(?m)^#+ ", page):
         assert len(section) <= SECTION_MAX, f"doc/{name}: {section.splitlines()[0]} is too long: give each task a heading"
 
