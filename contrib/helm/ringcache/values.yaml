@@ -71,7 +71,7 @@ tls:
   # Use TLS on the client, peer and metrics ports. Requires existingSecret or certManager.issuerRef.
   enabled: false
   # Name of an existing Secret with tls.crt, tls.key and ca.crt. The certificate must allow server
-  # and client authentication, and cover the names in the chart's README.
+  # and client authentication, and cover the names in doc/kubernetes.md.
   existingSecret: ""
   # DNS domain of the Kubernetes cluster.
   clusterDomain: cluster.local
