@@ -44,6 +44,20 @@ keep_of(const char *text)
 	return keep;
 }
 
+/* Scripts may name their backups so, and restore reads them, so this is no error. */
+static void
+explain_format(const char *path)
+{
+	const bool is_rdb = ends_with(path, ".rdb") || ends_with(path, ".aof");
+
+	if (is_rdb || ends_with(path, ".json") || ends_with(path, ".jsonl"))
+		(void)fprintf(stderr,
+		    "ringctl: note: a backup has Ringcache's own format, whatever its name, and only "
+		    "ringctl restore loads it. For %s, run: ringctl export %s\n",
+		    is_rdb ? "an RDB file that Redis loads" : "JSON Lines",
+		    is_rdb ? "dump.rdb" : "keys.jsonl");
+}
+
 void
 destination_init(
     struct destination *d, struct output *out, const struct options *o, const char *argument)
@@ -63,6 +77,7 @@ destination_init(
 		d->path = allocated(strdup(argument));
 	}
 	output_init(out, d->path, o->force);
+	explain_format(d->path);
 	if (has_zstd || ends_with(d->path, ".zst"))
 		outfile_compress(&out->file);
 }

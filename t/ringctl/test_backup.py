@@ -27,6 +27,7 @@ import testlib  # noqa: E402
 import web  # noqa: E402
 from backups import Item, assert_same, command, fill, items_of, numbered, ringctl  # noqa: E402
 from forms import full_test, sized  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
 # A backup in format 1, with one expired item. Every later release must restore it, so never regenerate it.
 VERSION_1 = Path(__file__).with_name("version-1.rcb")
@@ -114,6 +115,14 @@ class Backups(unittest.TestCase):
         stats = source.stats()
         self.assertLessEqual(int(stats["time"]) - int(stats["uptime"]) - 1, int(stats["last_backup_timestamp"]))
         self.assertIn(b"\nringcache_last_backup_timestamp_seconds ", web.ask(web.http_port(source), "/metrics")[2])
+
+    def test_the_name_of_another_format_gets_a_notice(self):
+        source = self.server(items=numbered(3, 10))
+        for name, notice in ("dump.rdb", "ringctl export dump.rdb"), ("DUMP.RDB", "ringctl export"), ("all.jsonl", "JSON Lines"), ("rdb.rcb", ""):
+            said = run_ringctl("backup", self.folder / name, at=source.port).stderr
+            self.assertIn(notice, said)
+            self.assertEqual("ringctl export" in said, notice != "")
+            self.assertFalse((self.folder / name).read_bytes().startswith(b"REDIS"))
 
     def test_live_items_win(self):
         live = [Item(b"both", b"live"), Item(b"large", b"live")]
