@@ -6,6 +6,7 @@ ringctl_ringctl_SOURCES = \
 	ringctl/buffer.h \
 	ringctl/fleet.c ringctl/fleet.h \
 	ringctl/host_addresses.c ringctl/host_addresses.h \
+	ringctl/kept.c ringctl/kept.h \
 	ringctl/key_text.c ringctl/key_text.h \
 	ringctl/kubernetes.c ringctl/kubernetes.h \
 	ringctl/load_batch.c ringctl/load_batch.h \

@@ -523,6 +523,7 @@ fit_options(struct options *o, const struct command *command)
 		o->wait = time_of("timeout", o->timeout_text, WAIT_MAX, "seconds", 1000);
 	else if (o->timeout_text != NULL)
 		o->timeout = time_of("timeout", o->timeout_text, 600000, "milliseconds", 1);
+	o->keeps_connections = has_word("status top", command->name);
 	o->has_timeout |= o->timeout_text != NULL;
 	o->has_wait = o->wait != 0;
 	o->job_wait = o->wait == 0 ? 600 : o->wait;

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "ringctl/host_addresses.h"
+#include "ringctl/kept.h"
 #include "ringctl/session.h"
 
 #define ANSWER_MAX ((size_t)1 << 30)
@@ -114,6 +115,8 @@ operator_open(const struct options *o, const struct address *a, const char **why
 		*why = unknown_port;
 		return NULL;
 	}
+	if ((op = kept_take_peer(o, a)) != NULL)
+		return op;
 	op = allocated(calloc(1, sizeof(*op)));
 	op->silence_is_close = true;
 	do {
@@ -251,6 +254,8 @@ operator_ask(struct session *s, const struct options *o, const struct address *a
 	answered = type == FRAME_COMMAND && request.len > WHOLE_MAX
 	    ? ask_in_parts(op, request, &s->input, &s->why)
 	    : ask(op, type, request, &s->input, &s->why);
+	if (answered)
+		kept_put_peer(o, a, &op);
 	operator_close(&op);
 	return (answered && session_line(s, line)) || session_fail(s, s->why);
 }

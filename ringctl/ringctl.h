@@ -58,6 +58,7 @@ struct options {
 	bool tls, clear;                               /* at the port of clients; CLEAR counts */
 	bool is_server_remembered, is_user_remembered; /* from the environment or the file */
 	const char *password_file; /* if it supplies the login, USER is the same pointer */
+	bool keeps_connections;    /* see kept.h */
 	bool has_redis_db;
 	uint32_t redis_db;
 	unsigned prefix_count;
@@ -102,6 +103,7 @@ void *allocated(void *memory);
 
 /* Asks on the terminal, and dies unless the user types yes. */
 void require_consent(void);
+#define CONSENT_PROMPT "Type yes to accept this: "
 
 /* Sleeps. */
 void rest(unsigned milliseconds);

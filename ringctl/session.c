@@ -6,6 +6,8 @@
 #include <netinet/tcp.h>
 #include <stdio.h>
 
+#include "ringctl/kept.h"
+
 #define RECEIVE_BYTES   ((size_t)256 << 10)
 #define REPLY_LINE_MAX  1024u
 #define ANSWER_MAX      ((size_t)1 << 30)
@@ -116,6 +118,14 @@ session_close(struct session *s)
 	buffer_fini(&s->output);
 	buffer_fini(&s->input);
 	*s = (struct session){.why = s->why};
+}
+
+void
+session_release(struct session *s, const struct options *o, const struct address *a)
+{
+	if (s->is_open && s->at == s->input.len)
+		kept_put_client(o, a, &s->channel);
+	session_close(s);
 }
 
 bool
@@ -291,6 +301,15 @@ session_open(struct session *s, const struct options *o, const struct address *a
 	return log_in(s, &patient, a) && ask(s, request, line);
 }
 
+static bool
+resume_or_connect(struct session *s, const struct options *o, const struct address *a)
+{
+	session_close(s);
+	s->kind = &single_request;
+	s->is_open = kept_take_client(o, a, &s->channel);
+	return s->is_open || session_connect(s, &single_request, o, a);
+}
+
 /* A server that wants a password takes any set for a login. So it is asked with another command first. */
 bool
 session_ask(struct session *s, const struct options *o, const struct address *a,
@@ -300,7 +319,9 @@ session_ask(struct session *s, const struct options *o, const struct address *a,
 	const bool is_stats = slice_has_prefix(request, "stats");
 	const struct slice first = is_set ? SLICE_LITERAL("version\r\n") : request;
 
-	if (!session_connect(s, &single_request, o, a) || !ask(s, first, line))
+	if (kept_is_locked(o, a))
+		return session_fail(s, client_locked);
+	if (!resume_or_connect(s, o, a) || !ask(s, first, line))
 		return false;
 	if (is_outdated(*line))
 		return session_fail(s, client_outdated);
@@ -311,8 +332,10 @@ session_ask(struct session *s, const struct options *o, const struct address *a,
 	if (!is_denied(*line))
 		return !is_set ||
 		    (session_connect(s, &single_request, o, a) && ask(s, request, line));
-	if (o->user == NULL)
+	if (o->user == NULL) {
+		kept_note_locked(o, a);
 		return session_fail(s, client_locked);
+	}
 	return log_in(s, o, a) && ask(s, request, line) &&
 	    (!is_denied(*line) || session_fail(s, client_denied));
 }

@@ -53,6 +53,10 @@ bool session_ask(struct session *s, const struct options *o, const struct addres
 /* Frees the buffers too. S may be closed already. */
 void session_close(struct session *s);
 
+/* Like session_close, after the whole reply to session_ask. The next session_ask may reuse the
+ * connection: see kept.h. */
+void session_release(struct session *s, const struct options *o, const struct address *a);
+
 /* Closes S for the reason WHY. Returns false. */
 bool session_fail(struct session *s, const char *why);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "ringctl/host_addresses.h"
+#include "ringctl/kept.h"
 #include "ringctl/session.h"
 
 void
@@ -44,7 +45,7 @@ ask_stats(const struct options *o, const struct address *a, const char *request,
 				stats_add_line(stats, line);
 	if (s.is_open)
 		host_addresses_learn(&s.channel, stats);
-	session_close(&s);
+	session_release(&s, o, a);
 	*why = s.why;
 	if (whole)
 		return stats;
@@ -191,6 +192,8 @@ operator_group(
 	struct peer_client *op = open_instead(o, a, why);
 	json_t *stats = op != NULL ? operator_group_on(op, group, why) : NULL;
 
+	if (stats != NULL || *why == operator_empty_reply)
+		kept_put_peer(o, a, &op);
 	operator_close(&op);
 	return stats;
 }
@@ -242,8 +245,8 @@ operator_cluster(
 		set_figure(stats, name, "state", "self");
 		whole = add_figures(stats, name, op, why);
 	}
-	if (whole)
-		(void)json_object_update_new(stats, operator_group_on(op, "job", why));
+	if (whole && json_object_update_new(stats, operator_group_on(op, "job", why)) == 0)
+		kept_put_peer(o, a, &op);
 	operator_close(&op);
 	if (whole)
 		return stats;
@@ -266,13 +269,16 @@ ask_other(void *others, unsigned i)
 	struct address a = address_of(topology_node(all->t, i));
 	struct peer_client *op;
 	const char *why;
+	bool is_up;
 
 	if (node_figure(all->stats, name, "state") != NULL)
 		return;
 	all->figures[i] = json_object();
 	op = operator_open(all->o, &a, &why);
-	set_figure(all->figures[i], name, "state",
-	    op != NULL && add_figures(all->figures[i], name, op, &why) ? "linked" : "unreachable");
+	is_up = op != NULL && add_figures(all->figures[i], name, op, &why);
+	set_figure(all->figures[i], name, "state", is_up ? "linked" : "unreachable");
+	if (is_up)
+		kept_put_peer(all->o, &a, &op);
 	operator_close(&op);
 }
 

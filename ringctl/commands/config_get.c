@@ -65,7 +65,7 @@ ask_node(const struct record_target *t, const char *names, const char **why)
 	} else if (!slice_is(line, "END")) {
 		(void)json_object_set_new(answer, "error", json_of(line));
 	}
-	session_close(&s);
+	session_release(&s, t->o, &t->address);
 	buffer_fini(&request);
 	return answer;
 }

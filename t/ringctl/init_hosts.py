@@ -195,6 +195,16 @@ def assert_refused(client):
         raise AssertionError("the old password works")
 
 
+def connections_of(hosts, command):
+    """The TCP connections that COMMAND opens. Nothing else runs on its machine."""
+    def opened():
+        names, values = (line.split() for line in Path("/proc/thread-self/net/snmp").read_text().splitlines() if line.startswith("Tcp:"))
+        return int(values[names.index("ActiveOpens")])
+    before = opened()
+    hosts.shell(command)
+    return opened() - before
+
+
 def three_hosts(hosts):
     """To save time, the nodes start together, and only one is a service."""
     for number in 2, 3:
@@ -204,6 +214,10 @@ def three_hosts(hosts):
     assert hosts.shell(" & ".join(starts) + "; wait").count("running as") == 3
     assert "PONG" in hosts.shell(f"{wait}; {ping}")
     assert hosts.client(url_in(output)).lpush("jobs", "mail") == 1
+    assert 3 <= connections_of(hosts, "ringctl status") <= 6
+    # With only the secret, the first node is also asked for the cluster's id.
+    hosts.shell("cd ringcache-cluster && grep -v ^user ringctl.conf > secret.conf")
+    assert 3 <= connections_of(hosts, "ringctl --config=ringcache-cluster/secret.conf status") <= 7
     assert "durability: in effect" in hosts.shell("ringctl status --check")
 
 
