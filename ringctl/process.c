@@ -71,7 +71,7 @@ require_consent(void)
 	if (!isatty(STDIN_FILENO))
 		die(STATUS_REFUSED,
 		    "nothing was changed: to accept this, repeat the command with --yes");
-	(void)fputs("Type yes to accept this: ", stderr);
+	(void)fputs(CONSENT_PROMPT, stderr);
 	if (fgets(line, sizeof(line), stdin) == NULL || strcmp(line, "yes\n") != 0)
 		die(STATUS_REFUSED, "nothing was changed");
 }

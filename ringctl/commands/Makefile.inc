@@ -19,10 +19,12 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/durability.c ringctl/commands/durability.h \
 	ringctl/commands/failover.c \
 	ringctl/commands/flash.c ringctl/commands/flash.h \
+	ringctl/commands/forecast.c ringctl/commands/forecast.h \
 	ringctl/commands/give.c \
 	ringctl/commands/health.c \
 	ringctl/commands/holders.c ringctl/commands/holders.h \
 	ringctl/commands/hotkeys.c \
+	ringctl/commands/impact.c ringctl/commands/impact.h \
 	ringctl/commands/import.c \
 	ringctl/commands/verify.c \
 	ringctl/commands/init.c \

@@ -204,6 +204,14 @@ json_t *databases_describe(const struct topology *t, uint32_t databases);
 /* Says what a switch to GOAL means. Dies unless the user accepts that, or it is a dry run. */
 void placement_ask(const struct options *o, const struct topology *goal);
 
+/* ---------------------------------------------------------------- memory.c and pools.c */
+
+/* Like answers_ask, for `stats memory` of the keys with PREFIX. Sets all fields of ALL but O. */
+void memory_ask(struct answers *all, struct slice prefix);
+
+/* Returns a statistic of POOL in the STATS of `stats pools`, or 0. */
+long long pools_figure(json_t *stats, const char *pool, const char *field);
+
 /* ---------------------------------------------------------------- move.c */
 
 /* Returns the list that follows NOW after the EDITS of pins_edit. Dies if there are too many. */

@@ -7,8 +7,10 @@
 #include <strings.h>
 
 #include "ringctl/commands/config.h"
+#include "ringctl/commands/impact.h"
 #include "ringctl/key_text.h"
 #include "ringctl/record.h"
+#include "ringctl/usage.h"
 
 #define REQUEST_MAX 1900u /* below the server's limit for a line */
 
@@ -190,10 +192,11 @@ ask_as_operator(struct session *s, const struct record_target *t, struct slice r
 
 /* Returns the change as the server spells it: {NAME: VALUE or null}. */
 static json_t *
-send_change(const struct options *o, const char *verb, const char *words)
+send_change(const struct record_target *target, const char *verb, const char *words)
 {
+	const struct options *o = target->o;
 	struct options patient = *o;
-	const struct record_target t = record_find_target(&patient);
+	const struct record_target t = {&patient, target->address, target->is_member};
 	json_t *change = json_object();
 	struct buffer request = {0};
 	struct session s = {0};
@@ -201,7 +204,7 @@ send_change(const struct options *o, const char *verb, const char *words)
 
 	if (!o->has_timeout)
 		patient.timeout = RECORD_TIMEOUT_MS;
-	buffer_printf(&request, "settings %s %s\r\n", o->dry_run ? "check" : verb, words);
+	buffer_printf(&request, "settings %s %s\r\n", verb, words);
 	line = record_ask(&s, &t, "settings", buffer_bytes(&request));
 	if (is_operator(o) &&
 	    memmem(line.ptr, line.len, "(--secret)", strlen("(--secret)")) != NULL)
@@ -264,13 +267,47 @@ effect_of(json_t *setting, json_t *value, bool is_dry)
 	return effect;
 }
 
+/* `memory-limit 8` is often meant as 8 GB. */
+static void
+explain_plain_size(json_t *impact, json_t *change, const char *words)
+{
+	const char *size = text_in(change, "memory-limit");
+	char assignment[64];
+
+	if (size == NULL || json_array_size(json_object_get(impact, "warnings")) == 0)
+		return;
+	(void)snprintf(assignment, sizeof(assignment), "memory-limit=%s", size);
+	if (has_word(words, assignment) && strspn(size, "0123456789") == strlen(size))
+		impact_warn(impact, "memory-limit %s means %s megabytes; for gigabytes, write %sg",
+		    size, size, size);
+}
+
+/* Has the nodes check the change, and returns its impact. *CHANGE is as for send_change. */
+static json_t *
+rehearse(const struct record_target *t, const char *words, json_t **change)
+{
+	json_t *impact;
+
+	*change = send_change(t, "check", words);
+	impact = impact_of_settings(t, *change);
+	explain_plain_size(impact, *change, words);
+	return impact;
+}
+
 static json_t *
 change_settings(const struct options *o, const char *verb, const char *words)
 {
-	json_t *change = send_change(o, verb, words), *result = config_survey(o, ""), *value;
+	const struct record_target t = record_find_target(o);
+	json_t *change, *impact = rehearse(&t, words, &change), *result, *value;
 	json_t *effects = json_object(), *settings = json_object();
 	const char *name;
 
+	impact_confirm(o, impact);
+	if (!o->dry_run) {
+		json_decref(change);
+		change = send_change(&t, verb, words);
+	}
+	result = config_survey(o, "");
 	json_object_foreach(change, name, value)
 	{
 		json_t *setting = json_object_get(json_object_get(result, "settings"), name);
@@ -282,6 +319,7 @@ change_settings(const struct options *o, const char *verb, const char *words)
 	(void)json_object_set_new(result, "settings", settings);
 	(void)json_object_set_new(result, "dry_run", json_boolean(o->dry_run));
 	(void)json_object_set_new(result, "changes", effects);
+	(void)json_object_set_new(result, "impact", impact);
 	return result;
 }
 

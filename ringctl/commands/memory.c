@@ -6,7 +6,7 @@
 
 #include "base/monotonic.h"
 #include "cluster/usage/usage.h"
-#include "ringctl/ringctl.h"
+#include "ringctl/commands/commands.h"
 #include "ringctl/table.h"
 
 #define SAMPLE_MS  30000 /* a node may have to finish other samples first */
@@ -104,22 +104,31 @@ ask_peer_port(const struct options *o, const struct address *a, const char *grou
 	return NULL;
 }
 
+void
+memory_ask(struct answers *all, struct slice prefix)
+{
+	char group[USAGE_ARGUMENT_MAX + 8], argument[USAGE_ARGUMENT_MAX];
+	struct options patient = *all->o;
+
+	(void)snprintf(group, sizeof(group), "memory %s", usage_argument(argument, prefix));
+	if (!patient.has_timeout)
+		patient.timeout = SAMPLE_MS;
+	*all = (struct answers){
+	    .o = all->o, .group = group, .patient = &patient, .at_peer_port = ask_peer_port};
+	answers_ask(all);
+	all->group = "memory";
+	all->patient = NULL;
+}
+
 json_t *
 run_memory(const struct options *o, const struct arguments *a, enum status *status)
 {
 	const char *prefix = a->count > 0 ? a->words[0] : "";
-	char group[USAGE_ARGUMENT_MAX + 8], argument[USAGE_ARGUMENT_MAX];
-	struct options patient = *o;
-	struct answers all = {.o = o, .group = group, .at_peer_port = ask_peer_port};
+	struct answers all = {.o = o};
 
 	if (strlen(prefix) > USAGE_PREFIX_MAX)
 		die(STATUS_USAGE, "the prefix is longer than %u bytes", USAGE_PREFIX_MAX);
-	(void)snprintf(
-	    group, sizeof(group), "memory %s", usage_argument(argument, slice_of_string(prefix)));
-	if (!o->has_timeout)
-		patient.timeout = SAMPLE_MS;
-	all.patient = &patient;
-	answers_ask(&all);
+	memory_ask(&all, slice_of_string(prefix));
 	return merged(&all, prefix, status);
 }
 

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/forecast.h"
+#include "ringctl/commands/impact.h"
 #include "ringctl/commands/regions.h"
 #include "ringctl/record.h"
 #include "ringctl/table.h"
@@ -100,8 +102,8 @@ read_table(const struct record_target *t)
 
 /* ---------------------------------------------------------------- list */
 
-static long long
-figure(json_t *stats, const char *pool, const char *field)
+long long
+pools_figure(json_t *stats, const char *pool, const char *field)
 {
 	char name[128];
 	const char *text;
@@ -116,9 +118,9 @@ add_node(json_t *use, json_t *stats, const char *pool)
 {
 	for (size_t i = 0; i < COUNT_OF(summed); i++)
 		(void)json_object_set_new(use, summed[i],
-		    json_integer(number_in(use, summed[i]) + figure(stats, pool, summed[i])));
+		    json_integer(number_in(use, summed[i]) + pools_figure(stats, pool, summed[i])));
 	for (size_t i = 0; i < COUNT_OF(highest); i++) {
-		const long long value = figure(stats, pool, highest[i]);
+		const long long value = pools_figure(stats, pool, highest[i]);
 
 		if (value >= number_in(use, highest[i]))
 			(void)json_object_set_new(use, highest[i], json_integer(value));
@@ -136,8 +138,8 @@ use_of(const struct answers *all, const char *pool)
 		if (all->t != NULL && topology_node(all->t, i)->witness)
 			continue;
 		add_node(use, all->stats[i], pool);
-		ages += (double)figure(all->stats[i], pool, "eviction_age") *
-		    (double)figure(all->stats[i], pool, "evictions");
+		ages += (double)pools_figure(all->stats[i], pool, "eviction_age") *
+		    (double)pools_figure(all->stats[i], pool, "evictions");
 	}
 	evictions = (double)number_in(use, "evictions");
 	hits = (double)number_in(use, "hits");
@@ -193,11 +195,36 @@ write_value(FILE *request, const char *setting, const char *value)
 	}
 }
 
+/* Returns the impact of the change, and in *POOL what the pool would be. TEXT is its name and the
+ * given settings. Only a dry run reports an error, because the server's rules are the ones that count. */
+static json_t *
+rehearse(const struct record_target *t, bool sets, struct slice text, json_t **pool)
+{
+	char error[QUOTA_ERROR_SIZE] = "the server does not list its pools";
+	char printed[QUOTA_POOL_TEXT_SIZE];
+	struct quota_table now, next;
+	const struct quota_pool *result;
+	bool is_valid = impact_read_pools(t, &now);
+
+	next = now;
+	if (is_valid && sets)
+		is_valid = quota_table_set(&next, text, error);
+	else if (is_valid)
+		is_valid = quota_table_remove(&next, text, error);
+	if (!is_valid && t->o->dry_run)
+		die(STATUS_REFUSED, "%s", error);
+	result = quota_table_find(&next, slice_take_until(&text, ' '));
+	*pool =
+	    result != NULL ? pool_of(slice_of(printed, quota_pool_print(result, printed))) : NULL;
+	return is_valid ? impact_of_pools(t->o, &now, &next) : impact_new();
+}
+
 static json_t *
 change_pool(const struct record_target *t, const char *action, const char *name)
 {
+	const size_t verb_len = strlen("pools  ") + strlen(action);
+	json_t *table, *result, *impact, *pool;
 	struct session s = {0};
-	json_t *table, *result;
 	char *text = NULL;
 	size_t len = 0;
 	FILE *request = allocated(open_memstream(&text, &len));
@@ -208,15 +235,24 @@ change_pool(const struct record_target *t, const char *action, const char *name)
 			write_value(request, setting_name(i), given_value(t->o, i));
 	(void)fputs("\r\n", request);
 	(void)fclose(request);
-	(void)send_request(&s, t, slice_of(allocated(text), len));
+	impact = rehearse(t, strcmp(action, "set") == 0,
+	    slice_of((char *)allocated(text) + verb_len, len - verb_len - strlen("\r\n")), &pool);
+	impact_confirm(t->o, impact);
+	if (!t->o->dry_run)
+		(void)send_request(&s, t, slice_of(text, len));
 	session_close(&s);
 	free(text);
 	table = read_table(t);
-	if (option_text(t->o, OPTION_FOLLOW_REGIONS) != NULL)
+	if (!t->o->dry_run) {
+		json_decref(pool);
+		pool = json_incref(
+		    find_by(json_object_get(table, "pools"), "name", slice_of_string(name)));
+	}
+	if (option_text(t->o, OPTION_FOLLOW_REGIONS) != NULL && !t->o->dry_run)
 		regions_warn_of_sources(t->o, &t->address, name);
-	result = json_pack("{s:s, s:O?, s:s, s:b}", "name", name, "pool",
-	    find_by(json_object_get(table, "pools"), "name", slice_of_string(name)), "storage",
-	    string_in(table, "storage"), "cluster", t->is_member);
+	result = json_pack("{s:s, s:o?, s:s, s:b, s:b, s:o}", "name", name, "pool", pool, "storage",
+	    string_in(table, "storage"), "cluster", t->is_member, "dry_run", t->o->dry_run,
+	    "impact", impact);
 	json_decref(table);
 	return result;
 }
@@ -393,12 +429,16 @@ print_change(json_t *result)
 {
 	const char *option = text_in(json_object_get(result, "pool"), "option");
 	const char *storage = string_in(result, "storage");
+	const bool is_dry = json_is_true(json_object_get(result, "dry_run"));
 
 	if (option == NULL)
-		(void)printf("removed pool %s\n", string_in(result, "name"));
+		(void)printf(
+		    "%s pool %s\n", is_dry ? "would remove" : "removed", string_in(result, "name"));
 	else
 		(void)printf("pool %s\n", option);
-	if (strcmp(storage, "file") == 0)
+	if (is_dry)
+		(void)puts("dry run: nothing was changed");
+	if (is_dry || strcmp(storage, "file") == 0)
 		return;
 	(void)printf("not saved: %s, so the change is lost when %s.\n",
 	    strcmp(storage, "none") == 0 ? "the server has no --state-dir"

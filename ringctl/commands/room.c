@@ -3,10 +3,13 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "cluster/arcs.h"
 #include "cluster/moves.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/impact.h"
+#include "ringctl/progress.h"
 
 #define MEGABYTE 1048576.0
 
@@ -68,43 +71,73 @@ room_check_heirs(const struct options *o, const struct topology *now, const stru
 	json_decref(stats);
 }
 
-static bool
-never_evicts(const struct options *o, const struct topology_node *node)
+/* Returns `stats settings` of NODE, or NULL. */
+static json_t *
+settings_of(const struct options *o, const struct topology_node *node)
 {
 	const struct address a = address_of(node);
 	const char *why;
-	json_t *settings = client_group_at(o, &a, "settings", "eviction", &why);
+
+	return client_group_at(o, &a, "settings", "eviction", &why);
+}
+
+static bool
+never_evicts(const struct options *o, const struct topology_node *node)
+{
+	json_t *settings = settings_of(o, node);
 	const bool never = strcmp(string_in(settings, "eviction"), "noeviction") == 0;
 
 	json_decref(settings);
 	return never;
 }
 
-/* The bytes of items for each point of the ring. 0 if a node is down. */
-static double
-density_of(json_t *stats, const struct topology *t)
+/* The replicas that a write requires, according to the first node that is up and holds keys. */
+static unsigned
+replicas_needed(const struct options *o, json_t *stats, const struct topology *t)
 {
-	double bytes = 0;
-
 	for (unsigned i = 0; i < topology_count(t); i++) {
-		if (node_figure(stats, topology_node_name(t, i), "own_bytes") == NULL)
-			return 0;
-		bytes += figure(stats, topology_node_name(t, i), "own_bytes");
+		json_t *settings;
+		uint64_t need;
+
+		if (topology_node(t, i)->witness ||
+		    node_figure(stats, topology_node_name(t, i), "own_bytes") == NULL)
+			continue;
+		settings = settings_of(o, topology_node(t, i));
+		need = MAX(figure_unsigned(text_in(settings, "min_replicas"), 0),
+		    figure_unsigned(text_in(settings, "sync_replicas"), 0));
+		json_decref(settings);
+		return (unsigned)need;
 	}
-	return bytes / (double)RING_SPACE;
+	return 0;
 }
 
-void
-room_check_goal(const struct options *o, const struct topology *now, const struct topology *goal)
+/* The sum of the statistic NAME for each point of the ring. 0 if a node is down. */
+static double
+density_of(json_t *stats, const struct topology *t, const char *name)
 {
-	json_t *stats = o->force ? NULL : client_cluster_of(o, now);
-	const double density = stats != NULL ? density_of(stats, now) : 0;
+	double sum = 0;
+
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		if (node_figure(stats, topology_node_name(t, i), name) == NULL)
+			return 0;
+		sum += figure(stats, topology_node_name(t, i), name);
+	}
+	return sum / (double)RING_SPACE;
+}
+
+static void
+check_memory(const struct options *o, json_t *impact, json_t *stats, const struct topology *now,
+    const struct topology *goal)
+{
+	const double density = density_of(stats, now, "own_bytes");
 
 	for (unsigned i = 0; density > 0 && i < topology_count(goal); i++) {
 		const struct slice name = topology_node_name(goal, i);
-		const double needed = density * (double)moves_held(goal, i),
+		const double held = (double)moves_held(goal, i), needed = density * held,
 			     limit = figure(stats, name, "limit_maxbytes");
+		char some[HUMAN_MAX], all[HUMAN_MAX];
 		unsigned before;
+		double items;
 
 		if (needed <= limit ||
 		    !topology_find_id(now, topology_node(goal, i)->id, &before) ||
@@ -116,9 +149,29 @@ room_check_goal(const struct options *o, const struct topology *now, const struc
 			    "%.0f MB and does not evict. Raise its -m, add a node or delete items first; --force "
 			    "skips this check and can lose items",
 			    (int)name.len, name.ptr, needed / MEGABYTE, limit / MEGABYTE);
-		(void)fprintf(stderr,
-		    "ringctl: warning: %.*s will evict items: it needs about %.0f MB of memory, but has %.0f MB\n",
-		    (int)name.len, name.ptr, needed / MEGABYTE, limit / MEGABYTE);
+		items = density_of(stats, now, "own_items") * held;
+		impact_warn(impact,
+		    "%.*s will evict items, about %s of %s with replicas: it needs about %.0f MB of "
+		    "memory, but has %.0f MB",
+		    (int)name.len, name.ptr,
+		    human_count(some, (uint64_t)(items * (1 - limit / needed))),
+		    human_count(all, (uint64_t)items), needed / MEGABYTE, limit / MEGABYTE);
 	}
+}
+
+void
+room_check_goal(const struct options *o, const struct topology *now, const struct topology *goal)
+{
+	json_t *stats = o->force ? NULL : client_cluster_of(o, now), *impact;
+	unsigned need;
+
+	if (stats == NULL)
+		return;
+	impact = impact_new();
+	need = replicas_needed(o, stats, now);
+	check_memory(o, impact, stats, now, goal);
+	impact_add_replicas(impact, stats, now, need, goal, need);
+	impact_confirm(o, impact);
+	json_decref(impact);
 	json_decref(stats);
 }

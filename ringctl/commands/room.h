@@ -21,7 +21,8 @@ void room_check_heirs(
     const struct options *o, const struct topology *now, const struct topology *next);
 
 /* Dies if GOAL clearly needs more memory than a member has that does not evict, unless --force is
- * given. It never prevents the removal of a node that is down. */
+ * given. It never prevents the removal of a node that is down. Calls impact_confirm if GOAL would
+ * evict items or refuse writes. */
 void room_check_goal(
     const struct options *o, const struct topology *now, const struct topology *goal);
 

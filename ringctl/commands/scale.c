@@ -159,6 +159,7 @@ start_attempt(struct scale *s, const struct options *o, const struct view *v, co
 	if (s->attempt.pid != 0 || monotonic_ms() < s->retry_at)
 		return;
 	own.no_wait = true;
+	own.yes = true; /* an attempt is repeated, and has no terminal of its own */
 	own.force = never_came(o, v);
 	attempt_start(&s->attempt, &own, verb, nodes);
 }

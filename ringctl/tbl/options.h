@@ -50,13 +50,13 @@ OPTION('c', "check", NULL, SOME, "status",
 LONG_OPTION(WRITES, "writes", NULL, "status",
     "status: like --check, but also fail while writes are refused or paused")
 OPTION('n', "dry-run", NULL, SOME,
-    "config nodes replicas placement move rebalance failover promote prepare-stop restore import export",
+    "config pools nodes replicas placement move rebalance failover promote prepare-stop restore import export",
     "show what the command would do, and change nothing")
 OPTION('f', "force", NULL, SOME,
     "nodes replicas placement failover prepare-stop shutdown upgrade kill-scripts flush-prefix backup restore import export users",
     "skip the safety checks, even if data would be lost")
-OPTION('y', "yes", NULL, SOME, "placement promote flush-all restore users",
-    "accept the risk of a command that asks first, such as promote or flush-all")
+OPTION('y', "yes", NULL, SOME, "config pools nodes replicas placement move promote flush-all restore users",
+    "accept the risk of a command that asks first, such as flush-all or a change that evicts items")
 OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
 OPTION('D', "redis-db", "N", SOME, "ring move get flush-all restore import export verify",
     "the Redis database of the keys; for import, the one to store them in")

@@ -36,10 +36,11 @@ FACES = {
                                "progress", "prospect", "reserve", "restate", "wait", "wait_disk", "wait_failback", "waiver", "wins", "written_pools")},
 }
 FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
-# Only the server's own code can replay a journal, encode its structures, and read a HyperLogLog.
+# Only the server's own code can replay a journal, encode its structures, read a HyperLogLog, and parse a table of pools.
 BORROWED = {"ringctl/backup/journal_source.c": {"items/record.h", "items/scan.h", "server/journal/aside.h", "server/resp/types/object/object.h"},
             "ringctl/backup/parts.c": {"server/resp/types/object/object.h"},
             "ringctl/backup/past/node_log.h": {"server/journal/timeline/timeline.h"},
+            "ringctl/commands/forecast.h": {"slab/quota/quota_table.h"},
             "ringctl/upstream/fingerprint.c": {"server/resp/hll/hll.h"},
             "ringctl/restore/footprint.c": {"server/resp/types/object/object.h"}}
 SOCKETS = r"(sys/socket|sys/epoll|netinet/.*|arpa/.*|netdb|event2/.*|event|liburing)\.h"

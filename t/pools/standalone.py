@@ -48,7 +48,7 @@ def bad_input_is_refused(directory, _):
             assert status != 0 and reason in text and "conf:" in text, text
         assert "no pool" in ringctl(server, "pools", "remove", "b", status=1)
         assert "ttl must be" in ringctl(server, "pools", "set", "a", "--ttl=1h,min=0", status=1)
-        assert "nothing was changed" in ringctl(server, "pools", "remove", "a", "--dry-run", status=2)
+        assert "nothing was changed" in ringctl(server, "pools", "remove", "a", "--dry-run")
         assert table(server) == [first]
         assert {ask(server, "set p%d prefix=p%d" % (n, n)) for n in range(15)} == {"OK"}
         assert "the limit is 16 pools" in ask(server, "set more prefix=more")

@@ -7,6 +7,7 @@ SCRIPT_TESTS += \
 	t/ringctl/databases.py \
 	t/ringctl/by_hand.py \
 	t/ringctl/memory.py \
+	t/ringctl/impact.py \
 	t/ringctl/import_faults.py \
 	t/ringctl/import_rdb.py \
 	t/ringctl/import_room.py \
