@@ -2,6 +2,7 @@ EXTRA_DIST += ringctl/commands/README.md
 ringctl_ringctl_SOURCES += \
 	ringctl/commands/advice.c \
 	ringctl/commands/attempt.c ringctl/commands/attempt.h \
+	ringctl/commands/capacity.c \
 	ringctl/commands/catch_up.c \
 	ringctl/commands/certs.c \
 	ringctl/commands/change.c \

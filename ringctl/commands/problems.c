@@ -8,8 +8,6 @@
 
 #include "cluster/health/problems.h"
 
-#define MEGABYTE 1048576.0
-
 struct facts *
 facts_from(const struct topology *t, json_t *stats)
 {
@@ -46,21 +44,6 @@ status_is_failing(json_t *status)
 {
 	return find_by(json_object_get(status, "problems"), "severity", SLICE_LITERAL("failing")) !=
 	    NULL;
-}
-
-void
-status_print_capacity(json_t *status)
-{
-	json_t *capacity = json_object_get(status, "capacity");
-
-	if (!json_is_object(capacity))
-		return;
-	(void)printf("\ncapacity: %.1f MB stored, and %.1f MB can still be written",
-	    (double)number_in(capacity, "used_bytes") / MEGABYTE,
-	    (double)number_in(capacity, "writable_bytes") / MEGABYTE);
-	if (text_in(capacity, "limited_by") != NULL)
-		(void)printf(" (limited by %s)", text_in(capacity, "limited_by"));
-	(void)printf("\n");
 }
 
 /* `status` ends with the remedies for all nodes, which also use what ringctl has seen itself. */
