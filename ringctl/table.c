@@ -3,6 +3,8 @@
 
 #include <stdbool.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 
@@ -122,18 +124,47 @@ table_write(FILE *out, const struct table_column *columns, size_t count, json_t 
 	json_decref(header);
 }
 
+/* Returns the length of the first line of TEXT, which is longer than WIDTH. */
+static size_t
+first_line(const char *text, size_t width)
+{
+	const char *command = strstr(text, ": ringctl "), *space = memrchr(text, ' ', width + 1);
+	size_t len = space != NULL ? (size_t)(space - text) : width;
+
+	if (command != NULL && (size_t)(command - text) < len)
+		return (size_t)(command - text) + 1;
+	while (len > 1 && is_continuation(text[len]))
+		len--;
+	return len;
+}
+
+void
+paragraph_write_indented(FILE *out, const char *text, unsigned first, unsigned rest, size_t width)
+{
+	unsigned indent = first < width ? first : 0;
+
+	ASSERT(width > 0);
+	while (strlen(text) > width - indent) {
+		const size_t len = first_line(text, width - indent);
+
+		(void)fprintf(out, "%*s%.*s\n", (int)indent, "", (int)len, text);
+		text += len + (text[len] == ' ');
+		indent = rest < width ? rest : 0;
+	}
+	(void)fprintf(out, "%*s%s\n", (int)indent, "", text);
+}
+
 void
 paragraph_write(FILE *out, const char *text, size_t width)
 {
-	ASSERT(width > 0);
-	while (strlen(text) > width) {
-		const char *space = memrchr(text, ' ', width + 1);
-		size_t len = space != NULL ? (size_t)(space - text) : width;
+	paragraph_write_indented(out, text, 0, 0, width);
+}
 
-		while (len > 1 && is_continuation(text[len]))
-			len--;
-		(void)fprintf(out, "%.*s\n", (int)len, text);
-		text += len + (space != NULL);
-	}
-	(void)fprintf(out, "%s\n", text);
+size_t
+terminal_width(size_t otherwise)
+{
+	struct winsize size;
+
+	return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col
+									       : otherwise;
 }

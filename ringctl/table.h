@@ -24,4 +24,12 @@ void table_write(
 /* Writes TEXT as lines of at most WIDTH columns, broken at spaces where possible. */
 void paragraph_write(FILE *out, const char *text, size_t width);
 
+/* The same after FIRST spaces, and after REST spaces on the following lines. A command at the end of
+ * TEXT is not broken if it fits on a line of its own. */
+void paragraph_write_indented(
+    FILE *out, const char *text, unsigned first, unsigned rest, size_t width);
+
+/* Returns the columns of the terminal at stdout, or OTHERWISE if there is none. */
+size_t terminal_width(size_t otherwise);
+
 #endif

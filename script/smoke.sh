@@ -57,7 +57,7 @@ try_etcd() {
 	pid=$!
 	for ((tries = 0; tries < 2400; tries++)); do
 		kill -0 $pid || return
-		grep -q 'etcdctl' build/etcd.out && build/release/ringctl/ringctl -s "127.0.0.1:$port" status | grep 'coordinator: etcd' && break
+		grep -q 'etcdctl' build/etcd.out && build/release/ringctl/ringctl -s "127.0.0.1:$port" status --verbose | grep 'coordinator: etcd' && break
 		sleep 0.1
 	done
 	cat build/etcd.out

@@ -146,7 +146,7 @@ check-quick:
 FAULT_PATTERNS = t/forward/% t/items/% t/keeper/% t/link/% t/membership/% t/paths/% t/replicate/% t/upgrade/% t/users/cluster.py t/users/delivery.py \
 	t/cli/test_audit.py t/clients/elasticache.py t/clients/ring_clients.py t/command/confirm.py t/command/sync_always.py \
 	t/http/activity.py t/resp/items.py t/resp/slow_pops.py t/ringctl/backup_cluster.py t/ringctl/databases.py t/ringctl/test_jobs.py \
-	t/ringctl/shutdown.py t/ringctl/test_ringctl.py t/ringctl/test_top.py t/stats/slow.py t/tls/credentials.py t/tls/peers.py \
+	t/ringctl/shutdown.py t/ringctl/status.py t/ringctl/test_ringctl.py t/ringctl/test_top.py t/stats/slow.py t/tls/credentials.py t/tls/peers.py \
 	t/clients/pool_settings.py t/clients/smart_clients.py t/io/idle_timeout.py t/warm/faults.py t/warm/migration.py \
 	t/memory/ceiling_cluster.py t/consistency/cached_copies.py t/command/pool_policy.py t/pools/cluster.py t/journal/losses.py \
 	t/bench/slot_%.py t/region/faults.py t/region/restart.py t/resp/busy.py t/resp/largest.py t/resp/long_scripts.py t/ringctl/test_completion.py \

@@ -145,19 +145,20 @@ remedy_for_outage(const struct facts *f, struct buffer *text)
 }
 
 static void
-remedy_for_primary(const struct facts *f, unsigned node, struct buffer *text)
+remedy_for_primary(const struct facts *f, unsigned node, bool is_brief, struct buffer *text)
 {
 	const struct slice name = topology_node_name(f->topology, node);
 	const double percent = 100 * share_of(f->topology, node);
 
 	if (can_fail_over(f)) {
-		buffer_printf(text,
-		    ", and an automatic failover is in progress for %.1f%% of the keys. ", percent);
+		buffer_printf(text, "%s automatic failover is in progress for %.1f%% of the keys. ",
+		    is_brief ? "An" : ", and an", percent);
 		append_command(
 		    text, "If it has not finished in a few seconds, run: ringctl failover", name);
 		return;
 	}
-	buffer_printf(text, ", so writes to %.1f%% of the keys fail. ", percent);
+	buffer_printf(
+	    text, "%s to %.1f%% of the keys fail. ", is_brief ? "Writes" : ", so writes", percent);
 	if (topology_options(f->topology)->replicas > 0) {
 		append_command(text, "Promote its replicas with: ringctl failover", name);
 		append_command(text, "; or remove it permanently with: ringctl nodes remove", name);
@@ -189,26 +190,45 @@ accepts_changes(const struct facts *f)
 	return knows_votes(f) && !outage_lacks_quorum(f);
 }
 
-void
-remedy_for_down(const struct facts *f, unsigned node, struct buffer *text)
+/* TEXT ends with "NAME is down", unless the remedy IS_BRIEF. */
+static void
+append_for_down(const struct facts *f, unsigned node, bool is_brief, struct buffer *text)
 {
 	const struct slice name = topology_node_name(f->topology, node);
 	const bool has_failed_over = !topology_node(f->topology, node)->eligible;
+	const bool is_loading = f->nodes[node].load_total_bytes > 0;
 
-	buffer_printf(text, "%.*s is down%s", (int)name.len, name.ptr,
-	    has_failed_over ? " and has failed over" : "");
-	if (f->nodes[node].load_total_bytes > 0)
-		buffer_printf(text, ". It is loading its items; to wait for it, run: ringctl wait");
+	if (!is_loading && accepts_changes(f) && !has_failed_over && facts_is_primary(f, node)) {
+		remedy_for_primary(f, node, is_brief, text);
+		return;
+	}
+	if (has_failed_over)
+		buffer_printf(text, "%s has failed over. ", is_brief ? "It" : " and");
+	else if (!is_brief)
+		buffer_printf(text, ". ");
+	if (is_loading)
+		buffer_printf(text, "It is loading its items; to wait for it, run: ringctl wait");
 	else if (has_failed_over && topology_is_durable(f->topology))
-		buffer_printf(
-		    text, ". Restart it, with an empty data directory if its disk is lost");
+		buffer_printf(text, "Restart it, with an empty data directory if its disk is lost");
 	else if (accepts_changes(f) && has_failed_over)
-		append_command(text,
-		    ". Restart it, or remove it permanently with: ringctl nodes remove", name);
-	else if (accepts_changes(f) && facts_is_primary(f, node))
-		remedy_for_primary(f, node, text);
+		append_command(
+		    text, "Restart it, or remove it permanently with: ringctl nodes remove", name);
 	else
-		buffer_printf(text, ". Restart it, or restore the network to it");
+		buffer_printf(text, "Restart it, or restore the network to it");
+}
+
+void
+remedy_for_down(const struct facts *f, unsigned node, struct buffer *text)
+{
+	buffer_append(text, topology_node_name(f->topology, node));
+	buffer_printf(text, " is down");
+	append_for_down(f, node, false, text);
+}
+
+void
+remedy_for_down_briefly(const struct facts *f, unsigned node, struct buffer *text)
+{
+	append_for_down(f, node, true, text);
 }
 
 void

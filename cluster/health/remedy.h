@@ -24,6 +24,8 @@ bool outage_lacks_quorum(const struct facts *f);
 void remedy_for_outage(const struct facts *f, struct buffer *text);
 
 void remedy_for_down(const struct facts *f, unsigned node, struct buffer *text);
+/* The same, for a reader who has just been told that NODE is down. */
+void remedy_for_down_briefly(const struct facts *f, unsigned node, struct buffer *text);
 void remedy_for_drained(
     const struct facts *f, unsigned node, bool has_caught_up, struct buffer *text);
 

@@ -19,6 +19,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/downgrade.c \
 	ringctl/commands/durability.c ringctl/commands/durability.h \
 	ringctl/commands/failover.c \
+	ringctl/commands/findings.c ringctl/commands/findings.h \
 	ringctl/commands/flash.c ringctl/commands/flash.h \
 	ringctl/commands/forecast.c ringctl/commands/forecast.h \
 	ringctl/commands/give.c \
@@ -55,6 +56,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/sidecar_secret.c \
 	ringctl/commands/slow.c \
 	ringctl/commands/standalone.c ringctl/commands/standalone.h \
+	ringctl/commands/status_print.c \
 	ringctl/commands/steps.c \
 	ringctl/commands/top.c \
 	ringctl/commands/users.c ringctl/commands/users.h ringctl/commands/users_cluster.c \

@@ -14,15 +14,39 @@
 #include "ringctl/commands/room.h"
 #include "ringctl/shared_pools.h"
 
-static void __attribute__((format(printf, 2, 3))) add(json_t *advice, const char *format, ...)
+#define DOWN (cause_bit(PROBLEM_PRIMARY_DOWN) | cause_bit(PROBLEM_NODE_DOWN))
+#define OUTAGE                                                                                     \
+	(DOWN | cause_bit(PROBLEM_NO_QUORUM) | cause_bit(PROBLEM_DATA_INCOMPLETE) |                \
+	    cause_bit(PROBLEM_WAITING))
+
+/* Returns the new element of ADVICE. */
+static json_t *__attribute__((format(printf, 3, 4)))
+add(json_t *advice, uint64_t causes, const char *format, ...)
 {
-	char text[1024];
+	char text[4096];
 	va_list arguments;
+	json_t *one;
 
 	va_start(arguments, format);
 	(void)vsnprintf(text, sizeof(text), format, arguments);
 	va_end(arguments);
-	(void)json_array_append_new(advice, json_of(slice_of_string(text)));
+	one = allocated(json_pack(
+	    "{s:o, s:I}", "text", json_of(slice_of_string(text)), "causes", (json_int_t)causes));
+	(void)json_array_append_new(advice, one);
+	return one;
+}
+
+static void
+set_text(json_t *one, const char *name, struct slice text)
+{
+	(void)json_object_set_new(one, name, json_of(text));
+}
+
+/* For advice that a problem or a trouble has already. */
+static void
+omit_for_people(json_t *one)
+{
+	set_text(one, "brief", SLICE_LITERAL(""));
 }
 
 static double
@@ -45,20 +69,28 @@ static void
 advise(json_t *advice, const struct facts *f, unsigned i, enum status status, bool answers)
 {
 	const struct slice name = topology_node_name(f->topology, i);
-	struct buffer text = {0};
+	struct buffer text = {0}, brief = {0};
+	json_t *one = NULL;
 
-	if (status == STATUS_DOWN && answers)
-		add(advice,
+	if (status == STATUS_DOWN && answers) {
+		omit_for_people(add(advice, DOWN,
 		    "%.*s is running, but some nodes cannot reach it. Check that all nodes have the same secret and that its peer port is open; the "
 		    "logs have details",
-		    (int)name.len, name.ptr);
-	else if (status == STATUS_DOWN)
+		    (int)name.len, name.ptr));
+	} else if (status == STATUS_DOWN) {
 		remedy_for_down(f, i, &text);
-	else if (!topology_node(f->topology, i)->eligible)
+		remedy_for_down_briefly(f, i, &brief);
+		one = add(advice, DOWN, "%.*s", (int)text.len, buffer_bytes(&text).ptr);
+		set_text(one, "brief", buffer_bytes(&brief));
+	} else if (!topology_node(f->topology, i)->eligible) {
 		remedy_for_drained(f, i, status == STATUS_OK, &text);
-	if (text.len > 0)
-		(void)json_array_append_new(advice, json_of(buffer_bytes(&text)));
+		one = add(advice, cause_bit(PROBLEM_DRAINED) | cause_bit(PROBLEM_FAILBACK_DELAYED),
+		    "%.*s", (int)text.len, buffer_bytes(&text).ptr);
+	}
+	if (one != NULL)
+		set_text(one, "node", name);
 	buffer_fini(&text);
+	buffer_fini(&brief);
 }
 
 /* It answers, and lacks a figure that later versions have. */
@@ -75,14 +107,18 @@ advise_copies(json_t *advice, const struct topology *t, const bool *lives, const
 {
 	unsigned replicas = topology_options(t)->replicas;
 	uint64_t few = moves_short(t, lives);
+	json_t *one;
 
 	if (few == 0 || replicas == 0)
 		return;
 	if (replicas == 1)
-		add(advice, "%.1f%% of the keys have no replica%s", percent(few), next);
+		one = add(advice, DOWN, "%.1f%% of the keys have no replica%s", percent(few), next);
 	else
-		add(advice, "%.1f%% of the keys have fewer than %u replicas%s", percent(few),
-		    replicas, next);
+		one = add(advice, DOWN, "%.1f%% of the keys have fewer than %u replicas%s",
+		    percent(few), replicas, next);
+	/* A durable cluster shows "reduced redundancy" instead. */
+	if (topology_is_durable(t) && topology_members(t) > replicas)
+		omit_for_people(one);
 }
 
 /* Any node may be a voter if STATS name none: before the first vote, and in release 0.2.0. */
@@ -126,10 +162,23 @@ advise_quorum(json_t *advice, json_t *troubles, const struct topology *t, json_t
 			    len > 0 ? ", " : "", (int)name.len, name.ptr);
 	}
 	if (len > 0)
-		add(advice,
+		(void)add(advice, OUTAGE,
 		    "the cluster has no quorum, so all writes fail. Start these nodes, or restore the network to them: %s",
 		    down);
 	return len > 0;
+}
+
+/* The same if the keys of a durable cluster wait for a node. */
+static bool
+advise_awaited(json_t *advice, const struct topology *t, json_t *stats)
+{
+	json_t *remedy = durability_remedy(t, stats);
+
+	if (remedy == NULL)
+		return false;
+	(void)add(advice, OUTAGE, "%s", json_string_value(remedy));
+	json_decref(remedy);
+	return true;
 }
 
 static void
@@ -138,11 +187,11 @@ advise_rollback(json_t *advice, json_t *stats)
 	const char *phase = string_in(stats, "upgrade_phase");
 
 	if (strcmp(phase, compat_phase_name(COMPAT_DROPPING)) == 0)
-		add(advice,
+		(void)add(advice, cause_bit(PROBLEM_DOWNGRADED),
 		    "Redis commands are refused, and ringctl downgrade has not finished. Repeat it before a rollback, "
 		    "or accept Redis commands again with: ringctl upgrade");
 	else if (strcmp(phase, compat_phase_name(COMPAT_CLOSED)) == 0)
-		add(advice,
+		(void)add(advice, cause_bit(PROBLEM_DOWNGRADED),
 		    "Redis commands are refused, because the cluster is prepared for a rollback to 0.2.0. "
 		    "To accept them again, run: ringctl upgrade");
 }
@@ -151,7 +200,7 @@ static void
 advise_paused(json_t *advice, const struct topology *t)
 {
 	for (uint32_t left = topology_options(t)->paused; left != 0; left &= left - 1)
-		add(advice,
+		(void)add(advice, cause_bit(PROBLEM_DATABASE_PAUSED),
 		    "database %d is paused, so its commands fail. Repeat ringctl databases group or ungroup if it was interrupted",
 		    __builtin_ctz(left));
 }
@@ -165,8 +214,10 @@ advise_room(json_t *advice, json_t *stats, struct slice name)
 	if (room_awaited(stats, name) != NULL)
 		return true;
 	if (reason != NULL)
-		add(advice, "a failover could lose items, because %.*s " ROOM_TROUBLE,
-		    (int)name.len, name.ptr, reason);
+		set_text(add(advice, cause_bit(PROBLEM_REPLICA_INCOMPLETE),
+			     "a failover could lose items, because %.*s " ROOM_TROUBLE,
+			     (int)name.len, name.ptr, reason),
+		    "node", name);
 	return false;
 }
 
@@ -177,8 +228,10 @@ advice_of(json_t *troubles, const struct topology *t, json_t *stats)
 	json_t *advice = json_array();
 	struct facts *facts;
 
-	if (durability_advise(advice, t, stats) || advise_quorum(advice, troubles, t, stats))
+	if (advise_awaited(advice, t, stats) || advise_quorum(advice, troubles, t, stats)) {
+		(void)json_object_set_new(json_array_get(advice, 0), "is_outage", json_true());
 		return advice;
+	}
 	facts = facts_from(t, stats);
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		bool answers;
@@ -193,15 +246,15 @@ advice_of(json_t *troubles, const struct topology *t, json_t *stats)
 	}
 	free(facts);
 	if (late && !waits)
-		add(advice,
-		    "all keys will be fully replicated once every node has caught up; to wait for that, run: ringctl wait");
+		omit_for_people(add(advice, 0,
+		    "all keys will be fully replicated once every node has caught up; to wait for that, run: ringctl wait"));
 	else
 		advise_copies(advice, t, lives,
 		    waits && !old
 			? "; re-replication starts after --replace-after seconds if a majority of the nodes is up"
 			: "");
 	if (old)
-		add(advice,
+		(void)add(advice, 0,
 		    "a node runs version 0.1.0; zones and re-replication are unavailable until it is upgraded");
 	advise_rollback(advice, stats);
 	advise_paused(advice, t);

@@ -20,17 +20,20 @@ void health_holders(
 /* Returns the lowest status of TROUBLES, or STATUS_OK. */
 enum status health_status(json_t *troubles);
 
-/* Describes a journal in STATE, which may be NULL. False if nothing is wrong with it. */
-#define JOURNAL_TROUBLE_MAX 128
-bool health_of_journal(const char *state, long long behind_seconds, char text[JOURNAL_TROUBLE_MAX]);
+/* Returns the trouble of NODE, whose journal is in STATE, or NULL if there is none. STATE may be NULL. */
+json_t *health_of_journal(struct slice node, const char *state, long long behind_seconds);
 
 /* Writes one of them as a sentence. */
 void health_tell(json_t *trouble, char *text, size_t size);
 
+/* Writes only the end of that sentence: since when, and the progress. It may be empty. */
+void health_tell_course(json_t *trouble, char *text, size_t size);
+
 /* ---------------------------------------------------------------- advice.c */
 
 /* Tells in sentences what TROUBLES mean for the keys, and what to do about nodes that are down or own nothing. STATS are those
- * of `stats cluster`. */
+ * of `stats cluster`. Each element has "text", and for findings.c the "causes" that it is about, and optionally a "node", a
+ * "brief" text that does not repeat the problem, and "is_outage" if it replaces all other advice. */
 json_t *advice_of(json_t *troubles, const struct topology *t, json_t *stats);
 
 /* Warns on stderr if the change from NOW to NEXT ends replication or automatic failover. STATS are

@@ -11,6 +11,8 @@
 #include "cluster/holders.h"
 #include "cluster/node_names.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/config.h"
+#include "ringctl/commands/findings.h"
 #include "ringctl/commands/problems.h"
 #include "ringctl/commands/survey.h"
 
@@ -104,29 +106,40 @@ durability_is_wanted(const struct topology *t, json_t *stats)
 
 /* ---------------------------------------------------------------- status */
 
-/* Returns why the node I, which is up, keeps the cluster from being healthy, or NULL. */
-static const char *
+struct trouble {
+	const char *kind, *text; /* see findings.c */
+};
+
+/* Returns why the node I, if it is up, keeps the cluster from being healthy. Both texts are NULL if
+ * it does not. */
+static struct trouble
 trouble_of(const struct durability *d, const struct topology *t, json_t *stats, unsigned i)
 {
 	const struct topology_node *node = topology_node(t, i);
 	char names[NODE_NAMES_MAX];
 
 	if (d->incomplete[i])
-		return "is incomplete: its data directory is empty, old or damaged";
+		return (struct trouble){"replica_incomplete",
+		    "is incomplete: its data directory is empty, old or damaged"};
 	if (has_flag(t, stats, i, "withheld"))
-		return "is recovering, and does not serve its keys yet";
-	if (!topology_is_durable(t))
-		return *node_names(names, t, d->lacks_option) == '\0' &&
-			has_flag(t, stats, i, "voters")
-		    ? "is waiting for --durable to take effect"
-		    : NULL;
+		return (struct trouble){
+		    "recovering", "is recovering, and does not serve its keys yet"};
+	if (!topology_is_durable(t)) {
+		if (*node_names(names, t, d->lacks_option) != '\0' ||
+		    !has_flag(t, stats, i, "voters"))
+			return (struct trouble){};
+		return (struct trouble){
+		    "durability_not_in_effect", "is waiting for --durable to take effect"};
+	}
 	if (d->lacks_writes[i])
-		return "is incomplete: it has refused or missed writes, and has not copied them yet";
+		return (struct trouble){"replica_incomplete",
+		    "is incomplete: it has refused or missed writes, and has not copied them yet"};
 	if (node->awaited || d->learns[i])
-		return "is catching up";
+		return (struct trouble){"catching_up", "is catching up"};
 	if (!node->eligible && !node->witness && d->underreplicated > 0)
-		return "is drained or has failed over, so its copies do not count";
-	return NULL;
+		return (struct trouble){
+		    "drained", "is drained or has failed over, so its copies do not count"};
+	return (struct trouble){};
 }
 
 void
@@ -139,12 +152,14 @@ durability_add_troubles(json_t *troubles, const struct topology *t, json_t *stat
 	d = examine(t, stats);
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct slice name = topology_node_name(t, i);
-		const char *text = is_up(t, stats, i) ? trouble_of(&d, t, stats, i) : NULL;
+		const struct trouble found = trouble_of(&d, t, stats, i);
 
-		if (text != NULL && find_by(troubles, "node", name) == NULL)
+		if (is_up(t, stats, i) && found.text != NULL &&
+		    find_by(troubles, "node", name) == NULL)
 			(void)json_array_append_new(troubles,
-			    json_pack("{s:o, s:i, s:s, s:s}", "node", json_of(name), "status",
-				STATUS_CATCHING_UP, "text", text, "health", "ok"));
+			    json_pack("{s:o, s:i, s:s, s:s, s:s}", "node", json_of(name), "status",
+				STATUS_CATCHING_UP, "text", found.text, "health", "ok", "kind",
+				found.kind));
 	}
 }
 
@@ -236,20 +251,40 @@ print_names(json_t *durability, const char *key, const char *title)
 {
 	json_t *names = json_object_get(durability, key);
 
-	for (size_t i = 0; i < json_array_size(names); i++)
-		(void)printf("%s%s%s", i == 0 ? title : ", ",
-		    json_string_value(json_array_get(names, i)),
-		    i + 1 == json_array_size(names) ? "\n" : "");
+	if (json_array_size(names) == 0)
+		return;
+	(void)printf("  %s: ", title);
+	config_print_names(names);
+	(void)putchar('\n');
 }
 
+/* A problem explains the first and the last state, and has the remedy. */
 static const char *
-verdict_of(json_t *durability)
+state_of(json_t *d)
 {
-	if (json_is_true(json_object_get(durability, "limited")))
-		return "LIMITED; confirmed writes can be lost. Check ringctl config eviction and ringctl pools";
-	if (json_is_true(json_object_get(durability, "in_effect")))
-		return "in effect";
-	return "NOT in effect; it requires automatic failover, and all nodes up with --durable";
+	if (json_is_true(json_object_get(d, "limited")))
+		return "LIMITED";
+	if (!json_is_true(json_object_get(d, "in_effect")))
+		return "NOT in effect";
+	if (strcmp(string_in(d, "sync"), "second") == 0 ||
+	    json_array_size(json_object_get(d, "sync_second")) > 0)
+		return "in effect, but with --sync=second, a crash can undo the last writes";
+	return "in effect";
+}
+
+/* Whether some nodes with items run with --sync=second, and others do not. */
+static bool
+has_mixed_syncs(json_t *status, json_t *d)
+{
+	json_t *nodes = json_object_get(status, "nodes");
+	size_t count = 0;
+
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		const char *role = text_in(json_array_get(nodes, i), "role");
+
+		count += role != NULL && strcmp(role, "witness") != 0;
+	}
+	return json_array_size(json_object_get(d, "sync_second")) < count;
 }
 
 void
@@ -257,40 +292,38 @@ status_print_durability(json_t *status)
 {
 	json_t *d = json_object_get(status, "durability");
 	const double few = json_real_value(json_object_get(d, "underreplicated"));
-	const json_int_t ungrouped =
-	    json_integer_value(json_object_get(d, "ungrouped_transactions"));
+	const long long ungrouped = number_in(d, "ungrouped_transactions");
 
 	if (d == NULL)
 		return;
-	(void)printf("\ndurability: %s\n", verdict_of(d));
-	print_names(d, "evicting", "nodes that evict items when they or a pool are full: ");
-	print_names(d, "unjournaled", "nodes that have a pool with journal=no: ");
-	print_names(
-	    d, "evicting_pools", "pools that evict items when they or the server are full: ");
-	print_names(d, "unjournaled_pools", "pools with journal=no: ");
-	if (strcmp(string_in(d, "sync"), "second") == 0)
-		(void)printf("with --sync=second, a crash can undo the last writes\n");
-	print_names(d, "without_option", "nodes without --durable: ");
-	print_names(d, "sync_second",
-	    "nodes with --sync=second, whose failure can undo the last writes to their keys: ");
+	(void)printf("durability: %s\n", state_of(d));
+	print_names(d, "evicting", "nodes that evict items when they or a pool are full");
+	print_names(d, "unjournaled", "nodes that have a pool with journal=no");
+	print_names(d, "evicting_pools", "pools that evict items when they or the server are full");
+	print_names(d, "unjournaled_pools", "pools with journal=no");
+	print_names(d, "without_option", "nodes without --durable");
+	if (status_is_verbose(status) || has_mixed_syncs(status, d))
+		print_names(d, "sync_second", "nodes with --sync=second");
 	if (few > 0)
 		(void)printf(
-		    "reduced redundancy: up to %.1f%% of the keys have too few complete copies\n",
+		    "  reduced redundancy: up to %.1f%% of the keys have too few complete copies\n",
 		    100 * few);
 	if (ungrouped > 0)
 		(void)printf(
-		    "transactions across hash tags, of which a crash can leave a part: %lld so far; "
-		    "--no-ungrouped-transactions refuses them\n",
-		    (long long)ungrouped);
-	print_names(d, "learners", "nodes that have yet to copy items: ");
-	print_names(d, "failing_over", "failover in progress: ");
-	print_names(d, "awaited", "awaited nodes: ");
-	print_names(d, "incomplete", "incomplete nodes (empty, old or damaged data directory): ");
+		    "  transactions across hash tags, of which a crash can leave a part: %lld so far\n"
+		    "  To refuse them, set --no-ungrouped-transactions\n",
+		    ungrouped);
+	/* The problems name these nodes too. */
+	if (!status_is_verbose(status))
+		return;
+	print_names(d, "learners", "nodes that have yet to copy items");
+	print_names(d, "failing_over", "failover in progress");
+	print_names(d, "awaited", "awaited nodes");
+	print_names(d, "incomplete", "incomplete nodes (empty, old or damaged data directory)");
 }
 
-/* Returns NULL if no key waits for a node. */
-static json_t *
-remedy_of(const struct topology *t, json_t *stats)
+json_t *
+durability_remedy(const struct topology *t, json_t *stats)
 {
 	struct facts *facts = facts_from(t, stats);
 	struct buffer text = {0};
@@ -301,12 +334,6 @@ remedy_of(const struct topology *t, json_t *stats)
 	buffer_fini(&text);
 	free(facts);
 	return remedy;
-}
-
-bool
-durability_advise(json_t *advice, const struct topology *t, json_t *stats)
-{
-	return json_array_append_new(advice, remedy_of(t, stats)) == 0;
 }
 
 /* ---------------------------------------------------------------- changes */
@@ -357,7 +384,7 @@ durability_check_change(
 		    REFUSED "a durable cluster does not accept --force. "
 			    "To give up a node whose data is gone, use ringctl promote");
 	stats = client_cluster(o, &seen);
-	if ((remedy = remedy_of(seen, stats)) != NULL)
+	if ((remedy = durability_remedy(seen, stats)) != NULL)
 		die(STATUS_REFUSED, REFUSED "%s", json_string_value(remedy));
 	if (topology_options(next)->replicas == 0)
 		die(STATUS_REFUSED, REFUSED "a durable cluster requires a replica. " TURN_OFF);

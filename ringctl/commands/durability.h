@@ -20,8 +20,8 @@ void status_add_durability(json_t *status, const struct topology *t, json_t *sta
 void status_add_standalone_durability(json_t *status, const struct options *o);
 void status_print_durability(json_t *status);
 
-/* If keys wait for a node, adds the remedy to ADVICE and returns true. */
-bool durability_advise(json_t *advice, const struct topology *t, json_t *stats);
+/* Returns the remedy if keys wait for a node, and otherwise NULL. */
+json_t *durability_remedy(const struct topology *t, json_t *stats);
 
 /* Ends the program if NOW is durable, and the change to NEXT could lose data or stop writes. NEXT is
  * NOW for a change that moves no keys between nodes. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/findings.h"
 #include "ringctl/progress.h"
 
 /* FIGURE is the name in `stats cluster`. */
@@ -47,8 +48,9 @@ status_judge_flash(json_t *status)
 
 		if (state != NULL && strcmp(state, "failed") == 0)
 			(void)json_array_append_new(json_object_get(status, "troubles"),
-			    json_pack("{s:s, s:i, s:s}", "node", string_in(node, "name"), "status",
-				STATUS_NOT_READY, "text", "has a failed flash disk: see its log"));
+			    json_pack("{s:s, s:i, s:s, s:s}", "node", string_in(node, "name"),
+				"status", STATUS_NOT_READY, "text",
+				"has a failed flash disk: see its log", "kind", "flash_failed"));
 	}
 }
 
@@ -68,12 +70,15 @@ void
 status_print_flash(json_t *status)
 {
 	json_t *nodes = json_object_get(status, "nodes");
-	const char *title = "\nflash:\n";
+	const char *title = "flash:\n";
 
 	for (size_t i = 0; i < json_array_size(nodes); i++) {
 		json_t *node = json_array_get(nodes, i), *flash = json_object_get(node, "flash");
 
-		if (flash == NULL)
+		/* The state "failed" is among the problems. */
+		if (flash == NULL ||
+		    (!status_is_verbose(status) &&
+			strcmp(string_in(flash, "state"), "behind") != 0))
 			continue;
 		(void)fputs(title, stdout);
 		title = "";

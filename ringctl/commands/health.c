@@ -90,12 +90,15 @@ forget(struct health *h)
 
 /* ---------------------------------------------------------------- troubles */
 
-/* Adds what is wrong with node I, for US microseconds already; 0: nobody knows. */
+/* Adds what is wrong with node I, for US microseconds already; 0: nobody knows. findings.c lists
+ * the values of KIND. */
 static json_t *
-add(struct health *h, unsigned i, enum status status, uint64_t us, const char *text)
+add(struct health *h, unsigned i, const char *kind, enum status status, uint64_t us,
+    const char *text)
 {
-	json_t *one = json_pack("{s:o, s:i, s:s}", "node", json_of(topology_node_name(h->t, i)),
-	    "status", (int)status, "text", text);
+	json_t *one =
+	    json_pack("{s:o, s:i, s:s, s:s}", "node", json_of(topology_node_name(h->t, i)),
+		"status", (int)status, "text", text, "kind", kind);
 
 	if (us > 0) {
 		(void)json_object_set_new(one, "seconds", json_integer((json_int_t)(us / SECOND)));
@@ -112,6 +115,12 @@ mark(json_t *trouble, const char *name, uint64_t value)
 	(void)json_object_set_new(trouble, name, json_integer((json_int_t)value));
 }
 
+static void
+set_reason(json_t *trouble, const char *reason)
+{
+	(void)json_object_set_new(trouble, "reason", json_of(slice_of_string(reason)));
+}
+
 /* Node I does not answer here, but the node that was asked first has its figures: a tunnel or a published port may
  * lead to one node alone. False where these do not tell: nodes of version 0.1.0 lack one. */
 static bool
@@ -122,9 +131,9 @@ judge_by_figures(struct health *h, unsigned i)
 	if (is_unreachable(h, i) || due == UINT64_MAX)
 		return false;
 	if (figure(h, h->seen, i, "epoch", 0) != topology_epoch(h->t))
-		(void)add(h, i, STATUS_LISTS, 0, "has a different topology");
+		(void)add(h, i, "topology_differs", STATUS_LISTS, 0, "has a different topology");
 	else if (due > 0)
-		(void)add(h, i, STATUS_CATCHING_UP, due, "is catching up");
+		(void)add(h, i, "catching_up", STATUS_CATCHING_UP, due, "is catching up");
 	return true;
 }
 
@@ -143,7 +152,10 @@ judge_silent(struct health *h, unsigned i)
 	}
 	(void)snprintf(text, sizeof(text), "%s (%s)",
 	    linked ? "is up, but does not respond to ringctl" : "is down", h->nodes[i].why);
-	(void)add(h, i, linked ? STATUS_NOT_ASKED : STATUS_DOWN, linked ? 0 : us, text);
+	if (linked)
+		(void)add(h, i, "not_responding", STATUS_NOT_ASKED, 0, text);
+	else
+		set_reason(add(h, i, "node_down", STATUS_DOWN, us, text), h->nodes[i].why);
 }
 
 /* Whether node I tells how it gets along with the others of the list. */
@@ -168,7 +180,7 @@ add_other_list(struct health *h, unsigned i)
 	else
 		(void)snprintf(text, sizeof(text),
 		    "has topology epoch %llu, while another node has epoch %llu", theirs, here);
-	(void)add(h, i, STATUS_LISTS, 0, text);
+	(void)add(h, i, "topology_differs", STATUS_LISTS, 0, text);
 }
 
 /* Whether node I, which answers, is out of reach for another one that does. */
@@ -184,8 +196,8 @@ is_cut_off(struct health *h, unsigned i)
 			continue;
 		(void)snprintf(text, sizeof(text), "responds, but %.*s cannot reach it",
 		    (int)other.len, other.ptr);
-		mark(add(h, i, STATUS_DOWN, figure(h, h->nodes[j].replication, i, "down_us", 0),
-			 text),
+		mark(add(h, i, "partitioned", STATUS_DOWN,
+			 figure(h, h->nodes[j].replication, i, "down_us", 0), text),
 		    "answers", 1);
 		return true;
 	}
@@ -258,7 +270,7 @@ is_catching_up(struct health *h, unsigned i)
 	}
 	if (due == 0 && figure_unsigned(text_in(h->nodes[i].replication, "marked"), epoch) == epoch)
 		return false;
-	add_progress(h, i, add(h, i, STATUS_CATCHING_UP, us, "is catching up"));
+	add_progress(h, i, add(h, i, "catching_up", STATUS_CATCHING_UP, us, "is catching up"));
 	return true;
 }
 
@@ -281,7 +293,7 @@ judge_lag(struct health *h, unsigned i)
 		return;
 	(void)snprintf(text, sizeof(text), "is lagging: %llu writes have not been replicated to it",
 	    (unsigned long long)changes);
-	mark(add(h, i, STATUS_CATCHING_UP, us, text), "changes", changes);
+	mark(add(h, i, "lagging", STATUS_CATCHING_UP, us, text), "changes", changes);
 }
 
 /* Adds the state that node I reports itself, if it is not ready. Nodes of version 0.2.0 report none.
@@ -295,14 +307,15 @@ judge_readiness(struct health *h, unsigned i, bool trouble)
 		   *reason = node_figure(stats, name, "health_reason");
 	bool starting = state != NULL && strcmp(state, "starting") == 0;
 	char text[512];
+	json_t *one;
 
 	if (figure(h, stats, i, "ready", 1) != 0 || state == NULL || reason == NULL ||
 	    (starting && trouble))
 		return;
 	(void)snprintf(text, sizeof(text), "is not ready: %s", reason);
-	(void)json_object_set_new(
-	    add(h, i, starting ? STATUS_CATCHING_UP : STATUS_NOT_READY, 0, text), "health",
-	    json_string(state));
+	one = add(h, i, "not_ready", starting ? STATUS_CATCHING_UP : STATUS_NOT_READY, 0, text);
+	(void)json_object_set_new(one, "health", json_string(state));
+	set_reason(one, reason);
 }
 
 /* A relayed link works, so the node is ready. The network is broken all the same. */
@@ -311,38 +324,44 @@ judge_relays(struct health *h, unsigned i)
 {
 	if (figure(h, h->nodes[i].cluster != NULL ? h->nodes[i].cluster : h->seen, i,
 		"relayed_peers", 0) > 0)
-		(void)add(h, i, STATUS_NOT_READY, 0,
+		(void)add(h, i, "link_relayed", STATUS_NOT_READY, 0,
 		    "cannot reach a peer directly, and relays through another node");
 }
 
-bool
-health_of_journal(const char *state, long long behind_seconds, char text[JOURNAL_TROUBLE_MAX])
+json_t *
+health_of_journal(struct slice node, const char *state, long long behind_seconds)
 {
+	json_t *text;
+
 	if (state == NULL || strcmp(state, "ok") == 0)
-		return false;
+		return NULL;
 	if (strcmp(state, "behind") == 0)
-		(void)snprintf(text, JOURNAL_TROUBLE_MAX,
+		text = json_sprintf(
 		    "has a journal that is %lld s behind: its disk is too slow or hung",
 		    behind_seconds);
 	else if (strcmp(state, "full") == 0)
-		(void)snprintf(text, JOURNAL_TROUBLE_MAX, "has a journal on a full disk");
+		text = json_string("has a journal on a full disk");
 	else
-		(void)snprintf(text, JOURNAL_TROUBLE_MAX,
-		    "has a journal that has failed and is %lld s behind: see its log",
-		    behind_seconds);
-	return true;
+		text =
+		    json_sprintf("has a journal that has failed and is %lld s behind: see its log",
+			behind_seconds);
+	return json_pack("{s:o, s:i, s:o, s:s, s:o*}", "node", json_of(node), "status",
+	    STATUS_NOT_READY, "text", text, "kind", "journal_behind", "reason",
+	    behind_seconds > 0
+		? json_sprintf("%lld s of writes are not on the disk", behind_seconds)
+		: NULL);
 }
 
 static void
 judge_journal(struct health *h, unsigned i)
 {
 	json_t *stats = h->nodes[i].cluster != NULL ? h->nodes[i].cluster : h->seen;
-	const char *state = node_figure(stats, topology_node_name(h->t, i), "journal_state");
-	char text[JOURNAL_TROUBLE_MAX];
+	const struct slice name = topology_node_name(h->t, i);
+	json_t *trouble = health_of_journal(name, node_figure(stats, name, "journal_state"),
+	    (long long)figure(h, stats, i, "journal_behind_seconds", 0));
 
-	if (health_of_journal(
-		state, (long long)figure(h, stats, i, "journal_behind_seconds", 0), text))
-		(void)add(h, i, STATUS_NOT_READY, 0, text);
+	if (trouble != NULL)
+		(void)json_array_append_new(h->troubles, trouble);
 }
 
 static bool
@@ -354,7 +373,7 @@ awaits_room(struct health *h, unsigned i)
 	if (reason == NULL)
 		return false;
 	(void)snprintf(text, sizeof(text), ROOM_TROUBLE, reason);
-	(void)add(h, i, STATUS_CATCHING_UP, 0, text);
+	(void)add(h, i, "no_room", STATUS_CATCHING_UP, 0, text);
 	return true;
 }
 
@@ -444,7 +463,7 @@ health_status(json_t *troubles)
 }
 
 void
-health_tell(json_t *trouble, char *text, size_t size)
+health_tell_course(json_t *trouble, char *text, size_t size)
 {
 	json_t *since = json_object_get(trouble, "since"),
 	       *items = json_object_get(trouble, "items");
@@ -455,15 +474,24 @@ health_tell(json_t *trouble, char *text, size_t size)
 
 	if (since != NULL && localtime_r(&when, &tm) != NULL)
 		(void)strftime(clock, sizeof(clock), " since %F %T", &tm);
-	n = snprintf(
-	    text, size, "%s %s%s", text_in(trouble, "node"), text_in(trouble, "text"), clock);
+	n = snprintf(text, size, "%s", clock);
 	if (since != NULL && n > 0 && (size_t)n < size)
 		n += snprintf(
 		    text + n, size - (size_t)n, " (%lld s)", number_in(trouble, "seconds"));
-	if (items != NULL && n > 0 && (size_t)n < size)
+	if (items != NULL && n >= 0 && (size_t)n < size)
 		(void)snprintf(text + n, size - (size_t)n, ": %lld of about %lld items received",
 		    json_integer_value(items), number_in(trouble, "of_items"));
 	node_progress_append(trouble, text, size);
+}
+
+void
+health_tell(json_t *trouble, char *text, size_t size)
+{
+	char course[256];
+
+	health_tell_course(trouble, course, sizeof(course));
+	(void)snprintf(
+	    text, size, "%s %s%s", text_in(trouble, "node"), text_in(trouble, "text"), course);
 }
 
 /* ---------------------------------------------------------------- wait */

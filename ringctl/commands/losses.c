@@ -2,12 +2,17 @@
 #include "ringctl/commands/losses.h"
 
 #include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "base/losses.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/findings.h"
 #include "ringctl/commands/survey.h"
 #include "ringctl/progress.h"
+
+#define NAMED_MAX 3u /* more nodes with one reason share a line, unless --verbose is given */
 
 static json_int_t
 number_of(json_t *stats, const char *label, const char *name)
@@ -145,22 +150,65 @@ print_stale_rdb(json_t *files)
 		    "Use `ringctl backup` or `ringctl export`, and move the file away once its keys are imported.\n");
 }
 
+/* Returns those LOSSES that have REASON, or only their sum if they are many and ARE_SUMMED. */
+static json_t *
+losses_with(json_t *losses, enum loss_reason reason, bool are_summed)
+{
+	json_t *found = json_array(), *one;
+	json_int_t items = 0, uncounted = 0, at = 0;
+	size_t i;
+
+	json_array_foreach(losses, i, one)
+	{
+		if (strcmp(string_in(one, "reason"), loss_name(reason)) != 0)
+			continue;
+		(void)json_array_append(found, one);
+		items += number_in(one, "items");
+		uncounted += number_in(one, "uncounted");
+		at = MAX(at, number_in(one, "at"));
+	}
+	if (!are_summed || json_array_size(found) <= NAMED_MAX)
+		return found;
+	one = json_pack("[{s:o, s:I, s:I, s:I}]", "node",
+	    json_sprintf("%zu nodes", json_array_size(found)), "items", items, "uncounted",
+	    uncounted, "at", at);
+	json_decref(found);
+	return one;
+}
+
+static void
+print_lost_items(json_t *status)
+{
+	json_t *losses = json_object_get(status, "losses"), *one;
+	char amount[LOSS_AMOUNT_MAX], age[HUMAN_MAX];
+	size_t i;
+
+	if (json_array_size(losses) > 0)
+		(void)putchar('\n');
+	for (enum loss_reason reason = 0; reason < LOSS_REASONS; reason++) {
+		json_t *found = losses_with(losses, reason, !status_is_verbose(status));
+
+		json_array_foreach(found, i, one)
+		{
+			const struct loss loss = {.items = (uint64_t)number_in(one, "items"),
+			    .uncounted = (uint64_t)number_in(one, "uncounted")};
+
+			(void)printf("%s lost %s (%s, last %s ago): %s\n", string_in(one, "node"),
+			    loss_amount(&loss, amount), loss_name(reason), age_of(one, age),
+			    loss_text(reason));
+		}
+		json_decref(found);
+	}
+}
+
 void
 status_print_losses(json_t *status)
 {
 	json_t *journals = json_object_get(status, "set_aside"), *one;
-	char amount[LOSS_AMOUNT_MAX], age[HUMAN_MAX], size[HUMAN_MAX];
+	char age[HUMAN_MAX], size[HUMAN_MAX];
 	size_t i;
 
-	json_array_foreach(json_object_get(status, "losses"), i, one)
-	{
-		const struct loss loss = {.items = (uint64_t)number_in(one, "items"),
-		    .uncounted = (uint64_t)number_in(one, "uncounted")};
-
-		(void)printf("%s%s lost %s (%s, last %s ago): %s\n", i == 0 ? "\n" : "",
-		    string_in(one, "node"), loss_amount(&loss, amount), string_in(one, "reason"),
-		    age_of(one, age), string_in(one, "text"));
-	}
+	print_lost_items(status);
 	json_array_foreach(journals, i, one)
 	{
 		(void)printf(

@@ -45,28 +45,3 @@ status_is_failing(json_t *status)
 	return find_by(json_object_get(status, "problems"), "severity", SLICE_LITERAL("failing")) !=
 	    NULL;
 }
-
-/* `status` ends with the remedies for all nodes, which also use what ringctl has seen itself. */
-static bool
-has_fixed_advice(json_t *problem)
-{
-	const uint64_t set = causes_read(slice_of_string(string_in(problem, "cause")));
-
-	return cause_row((enum cause)__builtin_ctzll(set))->advice != NULL;
-}
-
-void
-status_print_problems(json_t *status)
-{
-	json_t *one;
-	size_t i;
-
-	json_array_foreach(json_object_get(status, "problems"), i, one)
-	{
-		(void)printf("%s%s (%s): %s. %s\n", i == 0 ? "\n" : "", string_in(one, "cause"),
-		    string_in(one, "severity"), string_in(one, "summary"),
-		    string_in(one, "detail"));
-		if (has_fixed_advice(one))
-			(void)printf("  %s\n", string_in(one, "advice"));
-	}
-}

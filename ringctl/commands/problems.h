@@ -16,6 +16,5 @@ void status_add_problems(json_t *status, const struct topology *t, json_t *stats
 bool status_is_failing(json_t *status);
 
 void status_print_capacity(json_t *status);
-void status_print_problems(json_t *status);
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "ringctl/commands/findings.h"
 #include "ringctl/commands/regions.h"
 #include "ringctl/commands/survey.h"
 #include "ringctl/progress.h"
@@ -256,17 +257,19 @@ advice_for(json_t *pool, json_t *lost)
 static void
 judge(json_t *status, json_t *pool)
 {
-	json_t *source;
+	json_t *source, *trouble, *advice;
 	size_t i;
 
 	json_array_foreach(json_object_get(pool, "sources"), i, source)
 	{
 		if (!is_unhealthy(source))
 			continue;
-		(void)json_array_append_new(
-		    json_object_get(status, "troubles"), problem_of(pool, source));
-		(void)json_array_append_new(
-		    json_object_get(status, "advice"), advice_for(pool, source));
+		trouble = problem_of(pool, source);
+		advice = advice_for(pool, source);
+		(void)json_object_update_new(
+		    trouble, json_pack("{s:s, s:O}", "kind", "region_behind", "advice", advice));
+		(void)json_array_append_new(json_object_get(status, "troubles"), trouble);
+		(void)json_array_append_new(json_object_get(status, "advice"), advice);
 	}
 }
 
@@ -289,42 +292,25 @@ status_add_regions(
 	json_decref(regions);
 }
 
-static void
-print_own_problems(json_t *status)
-{
-	json_t *one;
-	size_t i;
-
-	json_array_foreach(json_object_get(status, "troubles"), i, one)
-	{
-		if (text_in(one, "source") != NULL)
-			(void)printf("\nThe server %s\n", string_in(one, "text"));
-	}
-	json_array_foreach(json_object_get(status, "advice"), i, one)
-	{
-		(void)printf("%s%s\n", i == 0 ? "\n" : "", json_string_value(one));
-	}
-}
-
 void
 status_print_regions(json_t *status)
 {
 	json_t *pool, *source;
-	const char *gap = "\n";
 	size_t i, j;
 
 	json_array_foreach(json_object_get(json_object_get(status, "regions"), "pools"), i, pool)
 	{
 		json_array_foreach(json_object_get(pool, "sources"), j, source)
 		{
-			(void)printf("%spool %s follows region %s: %s%s\n", gap,
-			    string_in(pool, "name"), string_in(source, "name"),
-			    string_in(source, "state"),
+			/* An unhealthy source is among the problems. */
+			if (!status_is_verbose(status) &&
+			    (is_unhealthy(source) ||
+				strcmp(string_in(source, "state"), "streaming") == 0))
+				continue;
+			(void)printf("pool %s follows region %s: %s%s\n", string_in(pool, "name"),
+			    string_in(source, "name"), string_in(source, "state"),
 			    regions_source_fails(source) ? "; run `ringctl regions` for the cause"
 							 : "");
-			gap = "";
 		}
 	}
-	if (json_is_true(json_object_get(status, "standalone")))
-		print_own_problems(status);
 }

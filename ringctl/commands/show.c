@@ -2,12 +2,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "cluster/key_encode.h"
 #include "cluster/slot.h"
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
+#include "ringctl/commands/findings.h"
 #include "ringctl/commands/flash.h"
 #include "ringctl/commands/losses.h"
 #include "ringctl/commands/problems.h"
@@ -235,11 +235,26 @@ is_check(const struct options *o)
 	return o->check || option_text(o, OPTION_WRITES) != NULL;
 }
 
+/* Returns the texts of ADVICE, which may be NULL. */
+static json_t *
+texts_of(json_t *advice)
+{
+	json_t *texts = json_array();
+
+	for (size_t i = 0; i < json_array_size(advice); i++)
+		(void)json_array_append(texts, json_object_get(json_array_get(advice, i), "text"));
+	return texts;
+}
+
 /* Returns RESULT with its last parts, if it IS_FULL, and sets the exit status. */
 static json_t *
 conclude(json_t *result, const struct options *o, bool is_full, const struct topology *t,
     json_t *stats, enum status *status)
 {
+	json_t *advice =
+	    t != NULL ? advice_of(json_object_get(result, "troubles"), t, stats) : NULL;
+
+	(void)json_object_set_new(result, "advice", texts_of(advice));
 	if (is_full) {
 		status_add_regions(result, o, t, stats);
 		status_add_warming(result, o, t, stats);
@@ -247,6 +262,8 @@ conclude(json_t *result, const struct options *o, bool is_full, const struct top
 	if (is_full && t == NULL)
 		status_add_standalone_durability(result, o);
 	status_judge_flash(result);
+	status_add_findings(result, o, advice);
+	json_decref(advice);
 	if (is_check(o))
 		*status = health_status(json_object_get(result, "troubles"));
 	if (*status == STATUS_OK && option_text(o, OPTION_WRITES) != NULL &&
@@ -262,6 +279,33 @@ identity_in(json_t *stats)
 	const char *text = text_in(stats, "cluster_identity");
 
 	return text != NULL && strlen(text) == IDENTITY_TEXT - 1 ? json_string(text) : json_null();
+}
+
+/* Null if no node reports it, as before release 0.6.0. */
+static json_t *
+last_backup_in(const struct topology *t, json_t *stats)
+{
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (node_figure(stats, topology_node_name(t, i), "last_backup_timestamp") != NULL)
+			return json_integer(highest_figure(t, stats, "last_backup_timestamp"));
+	return json_null();
+}
+
+/* A node that is down has no role, whatever the topology still assigns to it. */
+static json_t *
+role_of(const struct topology *t, json_t *stats, unsigned i)
+{
+	static const bool none[TOPOLOGY_NODES_MAX];
+
+	if (node_figure(stats, topology_node_name(t, i), "epoch") == NULL)
+		return json_null();
+	if (topology_node(t, i)->witness)
+		return json_string("witness");
+	if (!topology_node(t, i)->eligible)
+		return json_string("drained");
+	if (moves_irreplaceable(t, i, none) > 0)
+		return json_string("primary");
+	return json_string(moves_held(t, i) > 0 ? "replica" : "spare");
 }
 
 static json_t *
@@ -284,6 +328,7 @@ nodes_of(const struct topology *t, json_t *stats)
 		(void)json_object_set_new(one, "host", json_of(node->host));
 		(void)json_object_set_new(one, "port", json_integer(node->port));
 		(void)json_object_set_new(one, "zone", json_of(node->zone));
+		(void)json_object_set_new(one, "role", role_of(t, stats, i));
 		for (size_t j = 0; j < sizeof(names) / sizeof(names[0]); j++) {
 			json_t *value = figure(stats, topology_node_name(t, i), names[j]);
 
@@ -305,7 +350,7 @@ look(const struct options *o, bool is_full, enum status *status)
 {
 	struct topology *t;
 	const char *why;
-	json_t *stats = client_cluster_try(o, &t, &why), *result, *nodes, *troubles;
+	json_t *stats = client_cluster_try(o, &t, &why), *result, *nodes;
 	unsigned long long job;
 
 	if (stats == NULL && why == client_no_reply)
@@ -334,9 +379,8 @@ look(const struct options *o, bool is_full, enum status *status)
 	(void)json_object_set_new(result, "votes", votes_of(t, stats));
 	status_add_durability(result, t, stats);
 	status_add_problems(result, t, stats);
-	troubles = health_troubles(o, t, stats, is_check(o));
-	(void)json_object_set_new(result, "troubles", troubles);
-	(void)json_object_set_new(result, "advice", advice_of(troubles, t, stats));
+	(void)json_object_set_new(result, "last_backup_timestamp", last_backup_in(t, stats));
+	(void)json_object_set_new(result, "troubles", health_troubles(o, t, stats, is_check(o)));
 	(void)conclude(result, o, is_full, t, stats, status);
 	json_decref(stats);
 	topology_free(&t);
@@ -378,181 +422,11 @@ node_state(json_t *node)
 	return strcmp(state, "unreachable") == 0 ? "down" : state;
 }
 
-/* The JSON value of the reason is a stable interface; this is its wording for people. */
-static const char *
-failover_reason(json_t *failover)
-{
-	return strcmp(string_in(failover, "reason"), "its process ended") == 0
-	    ? "process exited"
-	    : "stopped responding";
-}
-
-static void
-print_voter_names(json_t *votes)
-{
-	json_t *names = json_object_get(votes, "names");
-
-	for (size_t i = 0; i < json_array_size(names); i++)
-		(void)printf("%s%s%s", i == 0 ? "voters: " : ", ",
-		    json_string_value(json_array_get(names, i)),
-		    i + 1 == json_array_size(names) ? "\n" : "");
-	if (json_object_get(votes, "majority_zone") != NULL)
-		(void)printf(
-		    "Warning: zone %s has a majority of the voters. If it fails, all writes "
-		    "stop.\nKeep nodes running in at least three zones; a --witness is enough "
-		    "for the third.\n",
-		    string_in(votes, "majority_zone"));
-}
-
-static void
-print_votes(json_t *votes)
-{
-	json_t *last = json_object_get(votes, "last_failover");
-
-	if (number_in(votes, "voters") == 0) {
-		(void)printf(
-		    "\n"
-		    "Automatic failover is off: %s.\n"
-		    "If a node goes down, run `ringctl failover NODE` to promote its replicas.\n",
-		    string_in(votes, "why_not"));
-		return;
-	}
-	if (json_is_true(json_object_get(votes, "authority")))
-		(void)printf("\ncoordinator: etcd%s",
-		    number_in(votes, "heard") > 0
-			? ""
-			: " is unreachable, so automatic failover is suspended");
-	else
-		(void)printf("\n%lld of %lld voters reachable", number_in(votes, "reachable"),
-		    number_in(votes, "voters"));
-	if (last != NULL)
-		(void)printf("; last failover: %s, %lld s ago, took %.3f s (%s)",
-		    string_in(last, "node"), (long long)time(NULL) - number_in(last, "at"),
-		    (double)number_in(last, "us") / 1e6, failover_reason(last));
-	(void)printf("\n");
-	print_voter_names(votes);
-}
-
-static void
-print_troubles(json_t *troubles)
-{
-	char text[1024];
-
-	for (size_t i = 0; i < json_array_size(troubles); i++) {
-		health_tell(json_array_get(troubles, i), text, sizeof(text));
-		(void)printf("%s%s\n", i == 0 ? "\n" : "", text);
-	}
-}
-
-static void
-print_different_settings(json_t *names)
-{
-	for (size_t i = 0; i < json_array_size(names); i++)
-		(void)printf("%s%s", i == 0 ? "\nSettings differ between nodes: " : ", ",
-		    json_string_value(json_array_get(names, i)));
-	if (json_array_size(names) > 0)
-		(void)printf(". Run `ringctl config` for the values.\n");
-}
-
-static void
-print_small_nodes(json_t *names)
-{
-	for (size_t i = 0; i < json_array_size(names); i++)
-		(void)printf(
-		    "\nWarning: node %s has too little memory, and evicts before the other nodes do.\n"
-		    "Raise its -m, or give it fewer keys with `ringctl nodes weight`.\n",
-		    json_string_value(json_array_get(names, i)));
-}
-
 long long
 primary_keys(json_t *node)
 {
 	return number_in(
 	    node, json_object_get(node, "own_keys") != NULL ? "own_keys" : "own_items");
-}
-
-static void
-print_nodes_table(json_t *nodes)
-{
-	json_t *one;
-	size_t i;
-
-	(void)printf("%-20s %-12s %6s %8s %6s %10s %10s %8s %7s %8s %9s %9s  %s\n", "node", "state",
-	    "epoch", "uptime", "conns", "primary", "replica", "used MB", "max MB", "lag ms",
-	    "hit ratio", "forwarded", "release");
-	json_array_foreach(nodes, i, one)
-	{
-		const long long forwards = number_in(one, "client_forwards_10s");
-		char ratio[HIT_RATIO_MAX], share[HIT_RATIO_MAX];
-
-		if (json_object_get(one, "epoch") == NULL) {
-			(void)printf("%-20s %-12s\n", string_in(one, "name"), node_state(one));
-			continue;
-		}
-		(void)printf(
-		    "%-20s %-12s %6lld %8lld %6lld %10lld %10lld %8lld %7lld %8.1f %9s %9s  %s\n",
-		    string_in(one, "name"), node_state(one), number_in(one, "epoch"),
-		    number_in(one, "uptime"), number_in(one, "curr_connections"), primary_keys(one),
-		    number_in(one, "copy_items"), number_in(one, "bytes") >> 20,
-		    number_in(one, "limit_maxbytes") >> 20, (double)number_in(one, "lag_us") / 1000,
-		    hit_ratio(ratio, number_in(one, "get_hits"), number_in(one, "get_misses")),
-		    hit_ratio(share, forwards, number_in(one, "client_requests_10s") - forwards),
-		    string_in(one, "release"));
-	}
-}
-
-void
-print_status(json_t *result)
-{
-	json_t *nodes = json_object_get(result, "nodes"), *one;
-	json_t *share = json_object_get(result, "forwarded_share");
-	size_t i;
-
-	if (json_is_true(json_object_get(result, "standalone"))) {
-		standalone_print_status(result);
-		status_print_capacity(result);
-		status_print_flash(result);
-		status_print_durability(result);
-		status_print_retention(result);
-		status_print_pending(result);
-		status_print_losses(result);
-		status_print_regions(result);
-		status_print_warming(result);
-		status_print_problems(result);
-		return;
-	}
-	(void)printf("cluster %s, epoch %lld, %zu nodes", string_in(result, "cluster_id"),
-	    number_in(result, "epoch"), json_array_size(nodes));
-	if (number_in(result, "zones") > 1)
-		(void)printf(" in %lld zones", number_in(result, "zones"));
-	(void)printf(", ring %s, %lld replica%s", string_in(result, "ring"),
-	    number_in(result, "replicas"), number_in(result, "replicas") == 1 ? "" : "s");
-	if (json_is_string(json_object_get(result, "cluster_identity")))
-		(void)printf(", identity %s", string_in(result, "cluster_identity"));
-	(void)fputs("\n\n", stdout);
-	print_nodes_table(nodes);
-	status_print_capacity(result);
-	if (json_is_real(share))
-		(void)printf("\n%.2f%% of the requests in the last 10 s were forwarded\n",
-		    100 * json_real_value(share));
-	print_votes(json_object_get(result, "votes"));
-	status_print_flash(result);
-	status_print_durability(result);
-	status_print_retention(result);
-	if (json_object_get(result, "job") != NULL)
-		(void)printf(
-		    "\nmembership change in progress (job %lld); run `ringctl jobs` for details\n",
-		    number_in(result, "job"));
-	print_different_settings(json_object_get(result, "different_settings"));
-	status_print_pending(result);
-	print_small_nodes(json_object_get(result, "small_nodes"));
-	status_print_losses(result);
-	status_print_regions(result);
-	status_print_warming(result);
-	status_print_problems(result);
-	print_troubles(json_object_get(result, "troubles"));
-	json_array_foreach(json_object_get(result, "advice"), i, one)(void)
-	    printf("%s%s\n", i == 0 ? "\n" : "", json_string_value(one));
 }
 
 /* ---------------------------------------------------------------- ring */

@@ -24,8 +24,8 @@ ask_server(const struct options *o, json_t *status)
 	    "bytes", "limit_maxbytes", "evictions", "cmd_set", "get_hits", "get_misses", "ready"};
 	static const char *const texts[] = {"health", "release", "journal_state", "flash_state"};
 	struct answers all = {.o = o, .group = "", .figure = "uptime"};
-	json_t *node =
-	    json_pack("{s:o, s:s}", "name", json_of(slice_of_string(o->server)), "state", "self");
+	json_t *node = json_pack("{s:o, s:s, s:s}", "name", json_of(slice_of_string(o->server)),
+	    "state", "self", "role", "standalone");
 
 	answers_ask_one(&all);
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
@@ -36,8 +36,13 @@ ask_server(const struct options *o, json_t *status)
 		if (json_object_get(all.stats[0], texts[i]) != NULL)
 			(void)json_object_set_new(node, texts[i],
 			    json_of(slice_of_string(string_in(all.stats[0], texts[i]))));
-	if (status != NULL)
+	if (status != NULL) {
+		const char *backup = text_in(all.stats[0], "last_backup_timestamp");
+
 		status_add_problems(status, NULL, all.stats[0]);
+		(void)json_object_set_new(status, "last_backup_timestamp",
+		    backup != NULL ? json_integer(figure_number(backup)) : json_null());
+	}
 	json_decref(answers_forget(&all));
 	return node;
 }
@@ -53,17 +58,18 @@ static void
 judge_journal(const struct options *o, json_t *node, json_t *troubles)
 {
 	struct answers all = {.o = o, .group = "journal", .figure = "state"};
-	char text[JOURNAL_TROUBLE_MAX];
+	json_t *trouble;
 
 	if (text_in(node, "journal_state") == NULL)
 		return;
 	answers_ask_one(&all);
 	status_add_retention(node, all.stats[0], SLICE_LITERAL(""));
-	if (health_of_journal(text_in(all.stats[0], "state"),
-		figure_number(text_in(all.stats[0], "behind_seconds")), text))
-		(void)json_array_append_new(troubles,
-		    json_pack("{s:s, s:i, s:s, s:b}", "node", string_in(node, "name"), "status",
-			STATUS_NOT_READY, "text", text, "journal", true));
+	trouble = health_of_journal(slice_of_string(string_in(node, "name")),
+	    text_in(all.stats[0], "state"), figure_number(text_in(all.stats[0], "behind_seconds")));
+	if (trouble != NULL) {
+		(void)json_object_set_new(trouble, "journal", json_true());
+		(void)json_array_append_new(troubles, trouble);
+	}
 	json_decref(answers_forget(&all));
 }
 
@@ -120,13 +126,15 @@ standalone_status(const struct options *o)
 
 	if (!is_ready(node))
 		(void)json_array_append_new(troubles,
-		    json_pack("{s:s, s:i, s:s+}", "node", string_in(node, "name"), "status",
-			STATUS_NOT_READY, "text", "is not ready: ", string_in(node, "health")));
+		    json_pack("{s:s, s:i, s:s+, s:s, s:s}", "node", string_in(node, "name"),
+			"status", STATUS_NOT_READY, "text",
+			"is not ready: ", string_in(node, "health"), "kind", "not_ready", "health",
+			string_in(node, "health")));
 	judge_journal(o, node, troubles);
 	add_flash(o, node);
 	(void)json_object_update_new(status,
-	    json_pack("{s:b, s:[o], s:o, s:[]}", "standalone", true, "nodes", node, "troubles",
-		troubles, "advice"));
+	    json_pack(
+		"{s:b, s:[o], s:o}", "standalone", true, "nodes", node, "troubles", troubles));
 	return status;
 }
 
@@ -140,29 +148,4 @@ standalone_ready(const struct options *o, enum status *status)
 	*status = is_ready(node) ? STATUS_OK : STATUS_NOT_READY;
 	json_decref(node);
 	return result;
-}
-
-void
-standalone_print_status(json_t *result)
-{
-	json_t *node = json_array_get(json_object_get(result, "nodes"), 0);
-	json_t *troubles = json_object_get(result, "troubles");
-	char ratio[HIT_RATIO_MAX];
-
-	(void)printf("standalone server, not part of a cluster\n\n"
-		     "%-15s %-5s %8s %5s %9s %7s %6s %9s %s\n",
-	    "server", "state", "uptime", "conns", "items", "used MB", "max MB", "hit ratio",
-	    "release");
-	(void)printf("%-15s %-5s %8lld %5lld %9lld %7lld %6lld %9s %s\n", string_in(node, "name"),
-	    node_state(node), number_in(node, "uptime"), number_in(node, "curr_connections"),
-	    number_in(node, "curr_items"), number_in(node, "bytes") >> 20,
-	    number_in(node, "limit_maxbytes") >> 20,
-	    hit_ratio(ratio, number_in(node, "get_hits"), number_in(node, "get_misses")),
-	    string_in(node, "release"));
-	if (!is_ready(node))
-		(void)printf("\nThe server is not ready: %s\n", string_in(node, "health"));
-	for (size_t i = 0; i < json_array_size(troubles); i++)
-		if (json_object_get(json_array_get(troubles, i), "journal") != NULL)
-			(void)printf(
-			    "\nThe server %s\n", string_in(json_array_get(troubles, i), "text"));
 }

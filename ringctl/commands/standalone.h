@@ -9,7 +9,6 @@ json_t *standalone_status(const struct options *o);
 json_t *standalone_ready(const struct options *o, enum status *status);
 
 /* Prints a result of standalone_status(). */
-void standalone_print_status(json_t *result);
 
 /* For a server that has not answered `stats`. If it was started as redis-server, it answers INFO
  * during a load, and this ends the program with the progress. */

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/findings.h"
 #include "ringctl/table.h"
 
 #define EACH_MS   1000
@@ -194,31 +195,11 @@ write_hot(FILE *out, json_t *keys, size_t width)
 static void
 write_state(FILE *out, json_t *view, size_t width)
 {
-	json_t *troubles = json_object_get(view, "troubles"), *one;
-	char text[1024];
-	size_t i;
+	json_t *verdict = allocated(findings_verdict(view));
 
-	if (json_array_size(troubles) == 0)
-		(void)fprintf(
-		    out, "all %zu nodes are up\n", json_array_size(json_object_get(view, "nodes")));
-	json_array_foreach(json_object_get(view, "problems"), i, one)
-	{
-		/* Lines are scarce, and TROUBLES has each such node with its reason. */
-		if (strcmp(string_in(one, "cause"), "node_down") == 0)
-			continue;
-		(void)snprintf(text, sizeof(text), "%s: %s", string_in(one, "cause"),
-		    string_in(one, "summary"));
-		paragraph_write(out, text, width);
-	}
-	json_array_foreach(troubles, i, one)
-	{
-		health_tell(one, text, sizeof(text));
-		paragraph_write(out, text, width);
-	}
-	json_array_foreach(json_object_get(view, "advice"), i, one)
-	{
-		paragraph_write(out, json_string_value(one), width);
-	}
+	paragraph_write(out, json_string_value(verdict), width);
+	json_decref(verdict);
+	findings_write(out, view, "", width);
 }
 
 /* Writes what all nodes do together. */
@@ -245,19 +226,10 @@ write_total(FILE *out, json_t *view, size_t width)
 	paragraph_write(out, text, width);
 }
 
-static size_t
-screen_width(void)
-{
-	struct winsize size;
-
-	return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col
-									       : COLUMNS;
-}
-
 static void
 write_view(FILE *out, json_t *view)
 {
-	const size_t width = screen_width();
+	const size_t width = terminal_width(COLUMNS);
 	json_t *nodes = json_object_get(view, "nodes");
 
 	if (nodes != NULL)

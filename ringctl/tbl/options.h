@@ -49,6 +49,8 @@ OPTION('c', "check", NULL, SOME, "status",
     "status: exit with a non-zero status if the cluster is unhealthy")
 LONG_OPTION(WRITES, "writes", NULL, "status",
     "status: like --check, but also fail while writes are refused or paused")
+LONG_OPTION(VERBOSE, "verbose", NULL, "status",
+    "status: also show the topology, the voters and all details of each node")
 OPTION('n', "dry-run", NULL, SOME,
     "config pools nodes replicas placement move rebalance failover promote prepare-stop restore import export",
     "show what the command would do, and change nothing")

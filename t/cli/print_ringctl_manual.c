@@ -206,7 +206,7 @@ static const char changing[] =
     ".SH FAILOVER\n"
     "A cluster of three or more nodes, or two with etcd, fails over automatically when a node goes down, and fails back when the node\n"
     "has caught up.\n"
-    ".B ringctl status\n"
+    ".B ringctl status \\-\\-verbose\n"
     "shows how many voters are reachable and the last failover, or why automatic failover is off.\n"
     ".PP\n"
     ".B ringctl failover\n"

@@ -170,8 +170,8 @@ def status_shows_recent_forwards():
             status = cluster.ringctl("status")
             return all(0.24 < (of["forwarded_share"] or 0) < 0.26 for of in (status, status["nodes"][0]))
         testlib.wait_for(has_share, lambda: "a quarter: %s" % cluster.ringctl("status"))
-        _, text = testlib.run("-s", "127.0.0.1:%d" % busy.port, "status", program=testlib.ringctl_path())
-        assert "hit ratio forwarded" in text and "% of the requests in the last 10 s were forwarded" in text, text
+        _, text = testlib.run("-s", "127.0.0.1:%d" % busy.port, "status", "--verbose", program=testlib.ringctl_path())
+        assert "forwarded  epoch" in text and "% of the requests in the last 10 s were forwarded" in text, text
 
 
 def new_nodes_and_sidecars_take_the_ring():

@@ -46,7 +46,7 @@ def status_of_a_server(path, chance):
         Model(chance).write(server, keys(TWICE))
         wait_on_disk(server)
         wait_figure(server, "state", "ok")
-        assert re.search(r"\nflash:\n  \S+: ok, [\d.]+ MiB of [\d.]+ MiB used by \d+ items\n", run_ringctl("status", "--check", at=server.port).output)
+        assert re.search(r"\nflash:\n  \S+: ok, [\d.]+ MiB of [\d.]+ MiB used by \d+ items\n", run_ringctl("status", "--check", "--verbose", at=server.port).output)
         assert get(server, "/v1/overview")["flash"]["items"] == figures(server)["items"] > 0
         with failed(disk, server, chance):
             assert "flash_failed (warning)" in run_ringctl("status", "--check", at=server.port, status=NOT_READY).output
@@ -69,7 +69,7 @@ def status_of_a_cluster(path, chance):
         names = re.findall(r"(?m)^# TYPE (\w+)", web.ask(web.http_port(flash), "/metrics")[2].decode())
         assert len(names) == len(set(names)), "a metric comes twice"
         with failed(disk, flash, chance):
-            printed = run_ringctl("status", "--check", status=NOT_READY, **where).output
+            printed = run_ringctl("status", "--check", "--verbose", status=NOT_READY, **where).output
             assert "  n1: failed, " in printed and "n1 has a failed flash disk" in printed, printed
             testlib.wait_for_value(lambda: problems(plain), [("flash_failed", ["n1"])], "the problems")
             run_ringctl("wait", **where)

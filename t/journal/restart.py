@@ -61,7 +61,7 @@ def files(data):
 
 
 def status(server):
-    return testlib.run("--server=127.0.0.1:%d" % server.port, "status", "--check", program=testlib.ringctl_path())
+    return testlib.run("--server=127.0.0.1:%d" % server.port, "status", "--check", "--verbose", program=testlib.ringctl_path())
 
 
 # ---------------------------------------------------------------- restarts

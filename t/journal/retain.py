@@ -128,7 +128,7 @@ def a_node_that_rejoins_keeps_its_history(_data, _chance):
         restartable.write(a, restartable.KEYS, b"later")
         snapshot(c)
         assert history(data)[0].name == "journal-0000000001.log" and has(history(data), b"precious")
-        shown = run_ringctl("status", at=a.port).stdout
+        shown = run_ringctl("status", "--verbose", at=a.port).stdout
         assert shown.count("of 1 h 0 min, with") == 3 and "before a node's removal" in shown, shown
 
 

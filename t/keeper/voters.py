@@ -12,7 +12,7 @@ from forms import full_story
 
 def status_text(cluster):
     node = next(node for node in cluster.nodes if node.alive())
-    return testlib.run("-s", "127.0.0.1:%d" % node.port, "status", program=testlib.ringctl_path())[1]
+    return testlib.run("-s", "127.0.0.1:%d" % node.port, "status", "--verbose", program=testlib.ringctl_path())[1]
 
 
 @full_story

@@ -58,7 +58,7 @@ class Secured(unittest.TestCase):
                            at=",".join(self.places[:3]), secret=self.secret if secret else None, status=None, timeout=3 * testlib.PATIENCE)
 
     def wait_for_status(self, text):
-        testlib.wait_for(lambda: text in self.ctl("status").stdout, lambda: "%r in %s" % (text, self.ctl("status")))
+        testlib.wait_for(lambda: text in self.ctl("status", "--verbose").stdout, lambda: "%r in %s" % (text, self.ctl("status")))
 
     @full_test
     def test_the_secret_shows_latency_and_voters(self):
@@ -76,7 +76,7 @@ class Secured(unittest.TestCase):
                 return sum(node["rate"] for node in json.loads(top.result().stdout)["answers"])
             testlib.wait_for(rate, "requests in ringctl top")
         self.assertIn("text:get_miss", self.ctl("latency").stdout)
-        self.assertIn("voters: n0, n1, n2\n", self.ctl("status").stdout)
+        self.assertIn("voters: n0, n1, n2\n", self.ctl("status", "--verbose").stdout)
 
     def test_missing_credentials_are_named(self):
         self.cluster()

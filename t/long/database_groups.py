@@ -121,7 +121,7 @@ def killed_ringctl():
             cluster.settle()
             return "paused" in ringctl(cluster, "databases")[1]
         testlib.wait_for(is_left_paused, "an interrupted change")
-        expect(cluster, "status", 0, f"database {DB} is paused")
+        expect(cluster, "status", 0, f"Database {DB} is paused")
         with connect(cluster.nodes[0]) as client:
             reply = client.call("SET", "k", "v")
             assert reply.startswith("ERR no node can answer"), reply

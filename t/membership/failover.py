@@ -112,7 +112,7 @@ def lose_and_fail_over(cluster, lose, get_back):
             assert c.get(key) == b"old", key
         fill(c, b"new")
         status = run(cluster, "status")[1]
-        assert re.search(r"n1 is down and has failed over.*nodes remove n1", status), status
+        assert re.search(r"n1 is down.*\n.*\n  It has failed over.*nodes remove n1", status), status
         get_back(cluster.nodes[1])
         come_with_an_old_list(cluster)
         done(cluster, "failover", "--back", "n1")

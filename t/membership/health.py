@@ -99,7 +99,7 @@ def a_node_without_quorum_is_alive_but_not_ready():
 
         with voting.paused(voting.keeper_of(site.nodes[1])):
             site.await_unready(1, "keeper")
-            status, text = site.administer(0, "status", "--check")
+            status, text = site.administer(0, "status", "--check", "--verbose")
             assert status != 0 and "n1 is not ready: the keeper" in text, text
             site.await_ready(0, 2)
         site.await_ready(1)

@@ -53,7 +53,7 @@ def mount_in_turn(steps, options=(DURABLE,), own_options=None):
         cluster.wait_durable()
         real = cluster.identity()
         assert cluster.ringctl("status")["cluster_identity"] == real
-        assert "identity " + real in ringctl(cluster, a, "status").stdout
+        assert "identity " + real in ringctl(cluster, a, "status", "--verbose").stdout
         cluster.crash()
         interim = cluster.start_unmounted()
         assert interim != real

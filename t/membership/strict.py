@@ -126,7 +126,7 @@ def an_empty_spare_with_too_little_memory_stops_the_update():
         release.install(12)
         release.stops_at_first("its memory (-m) is 8 MB", "-m", "8")
         assert "Roll back" in release.run_ringctl("ready", node=release[2], status=NOT_READY).stdout
-        assert "n2 is not ready: its memory" in release.run_ringctl("status", "--check", status=None).output
+        assert "n2 is not ready: its memory" in release.run_ringctl("status", "--check", "--verbose", status=None).output
         release[2].wait_output("this node is not ready: its memory")
         release.roll_back()
 

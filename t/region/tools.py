@@ -75,7 +75,7 @@ class Tools(unittest.TestCase):
         self.assertEqual(json.loads(web.ask(web.http_port(follower), "/v1/stats/regions")[2]).keys(), follower.stats("regions").keys())
         self.assertRegex(ctl(follower, "regions"), r"(?s)^region west\n.*\npages +east +streaming .*\nsess +east +streaming +[\d.]+ s +never ")
         self.assertRegex(ctl(source, "regions"), r"\npages +deletes +1 ")
-        self.assertIn("pool pages follows region east: streaming", ctl(follower, "status", "--check"))
+        self.assertIn("pool pages follows region east: streaming", ctl(follower, "status", "--check", "--verbose"))
 
     def check_reset(self, source, follower):
         for node in source, follower:
@@ -104,7 +104,7 @@ class Tools(unittest.TestCase):
     def test_advice_keeps_other_sources(self):
         remotes = ["--remote=%s,servers=127.0.0.1:%d,tls=no" % one for one in zip(("east", "south"), testlib.free_ports(2))]
         with testlib.Server("-t", "1", "--region=west", *remotes, "--pool=p,prefix=p:,share=values,follow=east+south,max-stale=off") as server:
-            advice = "if region east stays down, stop following it in every region; here: ringctl pools set p --follow=south"
+            advice = "If region east stays down, stop following it in every region; here: ringctl pools set p --follow=south"
             testlib.wait_for(lambda: advice in ctl(server, "status"), "the advice")
 
     @full_test

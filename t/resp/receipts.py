@@ -70,7 +70,7 @@ def refill(c, pushed):
 def tools_skip_receipts(cluster, keys):
     primary = cluster.nodes[0]
     status, table = testlib.run("-t", "60000", "-s", "127.0.0.1:%d" % primary.port, "status", program=testlib.ringctl_path())
-    assert status == 0 and sum(int(row.split()[5]) for row in table.splitlines()[3:6]) == keys, table
+    assert status == 0 and sum(int(row.split()[3]) for row in table.splitlines() if row.split()[1:2] == ["up"]) == keys, table
     with tempfile.TemporaryDirectory() as folder:
         assert cluster.ringctl("backup", folder + "/backup.rcb")["keys"] == keys
     primary.kill()

@@ -20,6 +20,7 @@ SCRIPT_TESTS += \
 	t/ringctl/restore_replace.py \
 	t/ringctl/verify.py \
 	t/ringctl/shutdown.py \
+	t/ringctl/status.py \
 	t/ringctl/stop.py \
 	t/ringctl/until.py \
 	t/ringctl/until_cuts.py \

@@ -218,7 +218,8 @@ def three_hosts(hosts):
     # With only the secret, the first node is also asked for the cluster's id.
     hosts.shell("cd ringcache-cluster && grep -v ^user ringctl.conf > secret.conf")
     assert 3 <= connections_of(hosts, "ringctl --config=ringcache-cluster/secret.conf status") <= 7
-    assert "durability: in effect" in hosts.shell("ringctl status --check")
+    status = hosts.shell("ringctl status --check")
+    assert status.startswith("healthy: ") and "durability: in effect" in status and len(status.splitlines()) <= 15, status
 
 
 @full_story

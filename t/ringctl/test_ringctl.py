@@ -356,7 +356,7 @@ class Health(unittest.TestCase):
             testlib.wait_for(lambda: re.search(r"(?m)^n1 +down", ringctl(cluster.nodes[0].port, "status")[1]), "its loss")
             status, out, err = ringctl(cluster.nodes[0].port, "status", "--check")
             self.assertEqual(status, 4, err)
-            self.assertRegex(out, r"(?m)^n1 is down \(Connection refused\) since \d{4}-\d\d-\d\d \d\d:\d\d:\d\d \(\d+ s\)$")
+            self.assertRegex(out, r"(?m)^\w+_down \(\w+\): n1 is down.*\n  n1: Connection refused since \d{4}-\d\d-\d\d \d\d:\d\d:\d\d \(\d+ s\)$")
             troubles = []
 
             def has_settled():
@@ -562,7 +562,7 @@ class Passwords(unittest.TestCase):
         # Nodes compare once more when the last one has come.
         _, out, _ = testlib.wait_for(lambda: (lambda done: done if done[0] == 0 else None)(ringctl(port, "status", "--check", *proof)),
                                      "a cluster without troubles")
-        self.assertRegex(out, r"(?m)^n0 +up +\d+ +\d+(.*\n)+n1 +up +\d+ +\d+(.*\n)+n2 +up +\d+ +\d+")
+        self.assertRegex(out, r"(?m)^n0 +up +primary +\d+ +\d+(.*\n)+n1 +up +primary +\d+ +\d+(.*\n)+n2 +up +primary +\d+ +\d+")
         self.assertEqual(ringctl(port, "nodes", *proof)[1].count("127.0.0.1"), 3)
         self.assertEqual(ringctl(port, "ring", *proof)[1].count("%"), 3)
         for i in range(10):

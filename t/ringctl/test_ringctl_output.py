@@ -226,14 +226,15 @@ class Status(unittest.TestCase):
             found = ask(server, "status", "--check", "--json")
             node, = found["nodes"]
             self.assertEqual((found["standalone"], found["troubles"], node["curr_items"], node["release"]), (True, [], 1, release()))
-            self.assertRegex(ask(server, "status"), r"(?m)^127\.0\.0\.1:%d +up +\d+ +\d+ +1 +0 +32 +- %s$" % (server.port, re.escape(release())))
+            self.assertRegex(ask(server, "status", "--verbose"),
+                             r"(?m)^127\.0\.0\.1:%d +up +standalone +1 +0 +32 +\d+ +- .* %s$" % (server.port, re.escape(release())))
             self.assertEqual(ask(server, "ready"), "ready\n")
         self.assertEqual(subprocess.run([testlib.ringctl_path(), "-s", str(server.port), "status"], capture_output=True, check=False).returncode, 3)
 
     def test_release_of_each_node(self):
         with testlib.Cluster(2, ["-m", "32", "-t", "1", "--peer-timeout=30000"]) as cluster:
             self.assertEqual([node["release"] for node in ask(cluster, "status", "--json")["nodes"]], [release()] * 2)
-            self.assertEqual(re.findall(r"(?m)^n\d +up .* (\S+)$", ask(cluster, "status")), [release()] * 2)
+            self.assertEqual(re.findall(r"(?m)^n\d +up .* (\S+)$", ask(cluster, "status", "--verbose")), [release()] * 2)
 
 
 if __name__ == "__main__":

@@ -96,7 +96,7 @@ class Top(unittest.TestCase):
                 view = testlib.wait_for(lambda: view_with_load(asked.port), "a second with requests")
                 self.assertEqual([node["name"] for node in view["answers"]], ["n0", "n1", "n2"])
                 told = testlib.wait_for(lambda: text_with_load(asked.port), "a second with requests")
-                self.assertTrue(told.startswith("all 3 nodes are up\n"), told)
+                self.assertTrue(told.startswith("healthy: all 3 nodes are up\n"), told)
                 self.assertRegex(told, r"(?m)^\d+ req/s, hit ratio \d+\.\d\d%; cluster ringcache, ")
                 # A node without reads has "-" for its hit ratio.
                 shares = re.findall(r"(?m)^n\d +up +\d+ +[\d.]+ +(?:-|[\d.]+%) +(\d+\.\d)% ", told)
@@ -106,12 +106,12 @@ class Top(unittest.TestCase):
                 with Terminal(dies.port) as terminal:
                     self.assertRegex(terminal.view(), r"(?m)^n1 +up +\d+ ")
                     cluster.nodes.pop(1).kill()
-                    testlib.wait_for(lambda: re.search(r"(?m)^n1 is down", terminal.view()), "the view without n1")
+                    testlib.wait_for(lambda: re.search(r"(?m): n1 is down", terminal.view()), "the view without n1")
                     self.assertRegex(terminal.view(), r"(?m)^n1 +\w+$")
                     self.assertIsNone(terminal.process.poll())
                 # What is wrong stays in sight.
                 with Terminal(asked.port, 5) as terminal:
-                    self.assertRegex(terminal.view(), r"\An1 is down.*(\n.*){3}\n\Z")
+                    self.assertRegex(terminal.view(), r"\A(warning|failing): .* 2 of 3 nodes are up\n.*: n1 is down.*(\n.*){2}\n\Z")
 
     def test_fits_80_columns(self):
         """With long node names, a long key, and the sentences about a node that is down."""

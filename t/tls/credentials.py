@@ -75,7 +75,7 @@ class Cluster:
 
     def wait_ready(self):
         operator = Credential(self.nodes_ca.file("n1"), secret=True)
-        testlib.wait_for(lambda: "3 of 3 voters" in self.ringctl(operator, "status")[1], "three voters")
+        testlib.wait_for(lambda: "3 of 3 voters" in self.ringctl(operator, "status", "--verbose")[1], "three voters")
         status, said = self.ringctl(operator, "wait")
         assert status == 0, said
 
