@@ -13,6 +13,7 @@ ringctl_ringctl_SOURCES = \
 	ringctl/main.c \
 	ringctl/operator.c \
 	ringctl/option_ids.h \
+	ringctl/options.c ringctl/options.h \
 	ringctl/outfile.c ringctl/outfile.h \
 	ringctl/parallel.c \
 	ringctl/process.c \

@@ -1,403 +1,14 @@
-/* ringctl/main.c: options, the choice of the command, and the two ways to print. */
+/* ringctl/main.c: chooses the command, checks that the options suit it, and prints its result. */
 #include <getopt.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/buffer.h"
-#include "base/key_name.h"
-#include "base/long_options.h"
-#include "base/number.h"
-#include "base/quantity.h"
-#include "base/text_file.h"
 #include "ringctl/commands/config.h"
-#include "ringctl/parsers/url.h"
-#include "ringctl/progress.h"
-#include "ringctl/remembered.h"
-#include "ringctl/ringctl.h"
-#include "ringctl/usage.h"
-
-#include "config.h"
 #include "ringctl/fleet.h"
-
-#define WAIT_MAX     86400u /* seconds */
-#define MAX_TTL_MAX  (3650u * 86400)
-#define RATE_MAX     100000000u
-#define PARALLEL_MAX 64u
-#define COUNT_OF(a)  (sizeof(a) / sizeof((a)[0]))
-
-/* Reads a length of time, in UNITs of MS milliseconds unless a unit stands behind it; returns it in these. */
-static int
-time_of(const char *option, const char *text, uint32_t most, const char *unit, uint32_t ms)
-{
-	static const struct {
-		const char *name;
-		uint32_t ms;
-	} units[] = {{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}, {"", 0}};
-	size_t digits = strspn(text, "0123456789");
-	uint64_t number = 0;
-
-	for (size_t i = 0; i < COUNT_OF(units); i++) {
-		uint32_t read;
-
-		if (strcmp(text + digits, units[i].name) == 0 &&
-		    number_parse_u32(slice_of(text, digits), &read))
-			number =
-			    units[i].ms == 0 ? read : ((uint64_t)read * units[i].ms + ms - 1) / ms;
-	}
-	if (number == 0 || number > most)
-		die(STATUS_USAGE,
-		    "invalid --%s %s: expected a number of %s from 1 to %u, or a duration such as 30s",
-		    option, text, unit, most);
-	return (int)number;
-}
-
-/* Reads a number of UNIT from 1 to MOST. */
-static uint32_t
-amount_of(const char *option, const char *text, const char *unit, uint32_t most)
-{
-	uint64_t number;
-
-	if (!quantity_parse(text_trimmed(slice_of_string(text)), unit, unit, &number) ||
-	    number == 0 || number > most)
-		die(STATUS_USAGE, "invalid --%s %s: expected a number of %s from 1 to %u%s", option,
-		    text, unit, most,
-		    strcmp(unit, "seconds") == 0 ? ", or a duration such as 12h" : "");
-	return (uint32_t)number;
-}
-
-static uint32_t
-database_of(const char *text)
-{
-	uint32_t number;
-
-	if (!number_parse_u32(slice_of_string(text), &number) || number >= KEY_DATABASES)
-		die(STATUS_USAGE, "invalid --redis-db %s: expected a number from 0 to %u", text,
-		    KEY_DATABASES - 1);
-	return number;
-}
-
-static void
-set_database(struct options *o, unsigned db)
-{
-	if (o->has_redis_db && o->redis_db != db)
-		(void)fprintf(stderr,
-		    "ringctl: warning: --redis-db %u is ignored, because a later value replaces it; run the command once for each database\n",
-		    o->redis_db);
-	o->has_redis_db = true;
-	o->redis_db = db;
-}
-
-/* Returns false if LETTER is not an option of import. */
-static bool
-apply_to_import(struct import_options *o, int letter, const char *value)
-{
-	switch (letter) {
-	case 'T':
-		o->max_ttl = amount_of("max-ttl", value, "seconds", MAX_TTL_MAX);
-		return true;
-	case 'r':
-		o->rate = amount_of("rate", value, "keys per second", RATE_MAX);
-		return true;
-	case 'p':
-		o->has_parallel = true;
-		o->parallel = amount_of("parallel", value, "connections", PARALLEL_MAX);
-		return true;
-	case 'H':
-		o->hash = value;
-		return true;
-	case 'i':
-		o->user = value;
-		return true;
-	case 'k':
-		o->key = value;
-		return true;
-	case 'a':
-		o->ca = value;
-		break;
-	case 'e':
-		o->cert = value;
-		break;
-	case 'z':
-		break;
-	default:
-		return false;
-	}
-	o->tls = true;
-	return true;
-}
-
-/* getopt has printed the cause. */
-_Noreturn static void
-exit_with_usage_error(void)
-{
-	(void)fputs("Run ringctl --help for usage.\n", stderr);
-	if (error_style.is_json)
-		print_json_error(STATUS_USAGE, "unknown option, or an option without its argument");
-	exit(STATUS_USAGE);
-}
-
-static void
-apply(struct options *o, int letter, char *value)
-{
-	switch (letter) {
-	case 's':
-		server_url_take(o, value);
-		return;
-	case 'S':
-		o->secret = value;
-		return;
-	case 'u':
-		if (url_has_scheme(slice_of_string(value)))
-			die(STATUS_USAGE, "--user takes a file; pass a URL with -s or --server");
-		o->user = value;
-		return;
-	case 'W':
-		o->password_file = value;
-		return;
-	case 'L':
-		o->clear = true;
-		return;
-	case 'Z':
-		o->tls = true;
-		return;
-	case 'A':
-		o->ca = value;
-		o->tls = true;
-		return;
-	case 'C':
-		o->cert = value;
-		o->tls = true;
-		return;
-	case 'K':
-		o->key = value;
-		return;
-	case 'F':
-		o->config = value;
-		return;
-	case 'U':
-		o->users = value;
-		return;
-	case 'P':
-		o->no_password = true;
-		return;
-	case 'j':
-		o->json = true;
-		return;
-	case 'D':
-		set_database(o, database_of(value));
-		return;
-	case 't':
-		o->timeout_text = value;
-		return;
-	case 'w':
-		o->wait = time_of("wait", value, WAIT_MAX, "seconds", 1000);
-		return;
-	case 'n':
-		o->dry_run = true;
-		return;
-	case 'c':
-		o->check = true;
-		return;
-	case 'f':
-		o->force = true;
-		return;
-	case 'y':
-		o->yes = true;
-		return;
-	case 'b':
-		o->back = true;
-		return;
-	case 'N':
-		o->no_wait = true;
-		return;
-	case 'V':
-		(void)puts("ringctl " PACKAGE_VERSION);
-		exit(STATUS_OK);
-	default:
-		exit_with_usage_error();
-	}
-}
-
-/* The long options that each release introduced. Their abbreviations stay valid. */
-static const char *const RELEASED[] = {
-    /* 0.1.0 */
-    "server secret json timeout wait force help version",
-    /* 0.2.0 */
-    "user tls ca cert no-tls key users no-password no-wait check dry-run back",
-    /* 0.3.0 */
-    ("config redis-db max-ttl rate parallel source-hash source-user source-tls source-ca "
-     "source-cert source-key prefix min max eviction ttl jitter compress journal"),
-    /* 0.4.0 */
-    ("yes strict skipped follow flush spool differences ttl-tolerance format release existing "
-     "target-hash target-user target-tls target-ca target-cert target-key share max-stale redelete"),
-    /* 0.5.0 */
-    ("password-file writes delay deadline together watch-dns dir memory alias http-port consistent "
-     "replace add-missing salvage overfill until acknowledge at-start keep zstd flash"),
-};
-
-/* Prints the help for the command on the command line, if there is one. The remaining options are
- * skipped, so that even an invalid one does not stand in the way. */
-_Noreturn static void
-exit_with_help(int argc, char **argv, const char *shorts, const struct option *longs)
-{
-	opterr = 0;
-	while (getopt_long(argc, argv, shorts, longs, NULL) != -1)
-		;
-	usage_print(optind < argc ? command_find(argv[optind]) : NULL);
-	exit(STATUS_OK);
-}
-
-/* Looks ahead, so that an invalid option before --json is reported as JSON too. */
-static bool
-has_json_option(int argc, char **argv, const char *shorts, const struct option *longs)
-{
-	char **copy = allocated(calloc((size_t)argc + 1, sizeof(*copy)));
-	bool found = false;
-	int letter;
-
-	memcpy(copy, argv, (size_t)argc * sizeof(*copy));
-	opterr = 0;
-	while ((letter = getopt_long(argc, copy, shorts, longs, NULL)) != -1)
-		found |= letter == 'j';
-	opterr = 1;
-	optind = 0;
-	free(copy);
-	return found;
-}
-
-static void
-set_pool_option(const char **value, int letter, const char *text)
-{
-	if (*value != NULL && strcmp(*value, text) != 0)
-		(void)fprintf(stderr,
-		    "ringctl: warning: %s is ignored, because a later value replaces it%s\n",
-		    *value, letter == 'x' ? "; create one pool for each prefix" : "");
-	*value = text;
-}
-
-/* If a second --keep replaced the first, backups would be deleted that the user wants. */
-static void
-add_keep_rule(struct options *o, const char *text)
-{
-	static char rules[256];
-	const size_t len = strlen(rules), space = sizeof(rules) - len;
-
-	if ((size_t)snprintf(rules + len, space, "%s%s", len > 0 ? "," : "", text) >= space)
-		die(STATUS_USAGE, "invalid --keep: the value is too long");
-	o->texts[OPTION_KEEP] = rules;
-}
-
-/* For an option that may be repeated: appends TEXT to LIST, and returns all of it. */
-static const char *
-add_to_list(struct buffer *list, const char *text)
-{
-	buffer_printf(list, "%s,%c", text, '\0');
-	(void)allocated(list->failed ? NULL : list->data);
-	list->len--;
-	return list->data;
-}
-
-static void
-add_prefix(struct options *o, const char *prefix)
-{
-	if (o->prefix_count == PREFIXES_MAX)
-		die(STATUS_USAGE, "--prefix can be given at most %u times", PREFIXES_MAX);
-	o->prefixes[o->prefix_count++] = slice_of_string(prefix);
-}
-
-/* --follow is a flag of import, but takes a value with pools. */
-static int
-unwanted_follow(int argc, char **argv)
-{
-	for (int i = 1; i < argc && strcmp(argv[i], "import") != 0; i++)
-		if (strcmp(argv[i], "pools") == 0)
-			return OPTION_FOLLOW;
-	return OPTION_FOLLOW_REGIONS;
-}
-
-static void
-parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **argv)
-{
-	static const char POOL_LETTERS[] = POOL_OPTIONS;
-	static struct buffer aliases, groups, masters;
-	struct long_options longs = {0};
-	char shorts[2 * OPTION_LETTERS + 1] = "";
-	size_t n = 0;
-	int letter;
-
-	for (const struct option_row *row = option_rows; row->name != NULL; row++) {
-		if (row->letter == unwanted_follow(argc, argv))
-			continue;
-		long_options_add(&longs, row->name,
-		    row->argument != NULL ? required_argument : no_argument, row->letter);
-		if (row->letter > OPTION_LAST_LETTER)
-			continue;
-		shorts[n++] = (char)row->letter;
-		if (row->argument != NULL)
-			shorts[n++] = ':';
-	}
-	long_options_keep_abbreviations(&longs, RELEASED, COUNT_OF(RELEASED));
-	error_style.is_json = has_json_option(argc, argv, shorts, longs.rows);
-	while ((letter = getopt_long(argc, argv, shorts, longs.rows, NULL)) != -1) {
-		const char *of_pool = strchr(POOL_LETTERS, letter);
-
-		if (letter == 'h')
-			exit_with_help(argc, argv, shorts, longs.rows);
-		if (letter == OPTION_KEEP)
-			add_keep_rule(o, optarg);
-		else if (letter == OPTION_ALIAS)
-			o->texts[letter] = add_to_list(&aliases, optarg);
-		else if (letter == OPTION_SENTINEL_NAMES)
-			o->texts[letter] = add_to_list(&masters, optarg);
-		else if (letter == OPTION_GROUP)
-			o->texts[letter] = add_to_list(&groups, optarg);
-		else if (letter > OPTION_LAST_LETTER)
-			o->texts[letter] = optarg != NULL ? optarg : "";
-		else if (letter == 'x')
-			add_prefix(o, optarg);
-		else if (of_pool != NULL)
-			set_pool_option(&o->pool[of_pool - POOL_LETTERS], letter, optarg);
-		else if (!apply_to_import(&o->import, letter, optarg))
-			apply(o, letter, optarg);
-		given[letter] = true;
-	}
-}
-
-/* A remembered timeout is always the timeout per node, also for wait. */
-static void
-apply_remembered(struct options *o, const bool given[OPTION_LETTERS])
-{
-	const struct remembered_option *options = remembered_read(o->config, given);
-	enum option_origin origins[OPTION_LETTERS] = {ORIGIN_NONE};
-
-	for (const struct option_row *row = option_rows; row->name != NULL; row++) {
-		char *value = options[row->letter].value;
-
-		origins[row->letter] =
-		    given[row->letter] ? ORIGIN_COMMAND_LINE : options[row->letter].origin;
-		if (value == NULL)
-			continue;
-		error_style.place = options[row->letter].place;
-		if (row->letter == 't')
-			o->timeout = time_of("timeout", value, 600000, "milliseconds", 1);
-		else if (row->letter == 'Z' && strcmp(value, "no") == 0)
-			o->clear = true;
-		else
-			apply(o, row->letter, value);
-	}
-	error_style.place = NULL;
-	o->has_timeout = options['t'].value != NULL;
-	if (given['W'] && given['u'])
-		die(STATUS_USAGE, "--user and --password-file cannot be used together");
-	if (origins['W'] > origins['u']) {
-		o->user = o->password_file;
-		origins['u'] = origins['W'];
-	}
-	server_url_apply(o, origins);
-	o->is_server_remembered = options['s'].value != NULL;
-	o->is_user_remembered = o->user != NULL && o->user == options['u'].value;
-}
+#include "ringctl/options.h"
+#include "ringctl/progress.h"
+#include "ringctl/server_url.h"
 
 /* A users file needs no connection, but a rotation in it may concern the remembered login. */
 static bool
@@ -424,7 +35,7 @@ apply_url_database(struct options *o, const struct command *command, const struc
 	if (o->has_redis_db || !has_keys || !server_url_database(&database))
 		return;
 	if (database != 0 || deletes)
-		set_database(o, database);
+		options_set_database(o, database);
 }
 
 /* A server that starts has no address yet, and its disk may be slow. */
@@ -455,13 +66,6 @@ only_reads(const struct command *command, const struct arguments *a)
 	return has_word(
 	    "status wait ready jobs ring top latency hotkeys commands memory bigkeys slow misses get help verify",
 	    command->name);
-}
-
-/* Releases 0.1.0 and 0.2.0 accepted their options with commands that ignore them. */
-static bool
-may_be_ignored(const struct option_row *row)
-{
-	return has_word(RELEASED[0], row->name) || has_word(RELEASED[1], row->name);
 }
 
 _Noreturn static void
@@ -502,33 +106,9 @@ refuse_unused_options(
 		if (row->letter == 'n' && !only_reads(command, a))
 			die(STATUS_USAGE, "%s does not support --dry-run; nothing was changed",
 			    command->name);
-		if (!may_be_ignored(row))
+		if (!option_may_be_ignored(row))
 			refuse_option(row);
 	}
-}
-
-/* What depends on the command: wait is all about one time, so --timeout is that. */
-static void
-fit_options(struct options *o, const struct command *command)
-{
-	bool waits = command->run == run_wait;
-
-	for (unsigned i = 0; i < o->prefix_count && command->run == run_pools; i++)
-		set_pool_option(&o->pool[strcspn(POOL_OPTIONS, "x")], 'x', o->prefixes[i].ptr);
-	if (o->check && command->run != run_status)
-		die(STATUS_USAGE, "--check applies only to ringctl status");
-	if (o->back && command->run != run_failover)
-		die(STATUS_USAGE, "--back applies only to ringctl failover");
-	if (o->timeout_text != NULL && waits)
-		o->wait = time_of("timeout", o->timeout_text, WAIT_MAX, "seconds", 1000);
-	else if (o->timeout_text != NULL)
-		o->timeout = time_of("timeout", o->timeout_text, 600000, "milliseconds", 1);
-	o->keeps_connections = has_word("status top", command->name);
-	o->has_timeout |= o->timeout_text != NULL;
-	o->has_wait = o->wait != 0;
-	o->job_wait = o->wait == 0 ? 600 : o->wait;
-	if (o->wait == 0)
-		o->wait = waits ? 600 : 60;
 }
 
 int
@@ -543,7 +123,7 @@ main(int argc, char **argv)
 	json_t *result;
 
 	config_protect_negatives(argc, argv);
-	parse_options(&options, given, argc, argv);
+	options_parse(&options, given, argc, argv);
 	if (optind == argc && options.json)
 		die(STATUS_USAGE, "expected a command; run ringctl --help for usage");
 	if (optind == argc) {
@@ -558,11 +138,11 @@ main(int argc, char **argv)
 	if (option_text(&options, OPTION_AT_START) != NULL)
 		aim_at_parent(&options);
 	else if (uses_remembered(&options, command, &arguments))
-		apply_remembered(&options, given);
+		options_apply_remembered(&options, given);
 	if (has_word("ready status wait", command->name))
 		user_from_image(&options);
 	apply_url_database(&options, command, &arguments);
-	fit_options(&options, command);
+	options_fit(&options, command);
 	if (!fleet_has_database(&options, options.redis_db))
 		die(STATUS_USAGE,
 		    "invalid --redis-db %u: expected a number from 0 to %u, the last database of %s; or " MORE_DATABASES,

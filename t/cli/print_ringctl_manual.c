@@ -213,7 +213,7 @@ static const char changing[] =
     "manually promotes the replicas of a node that is up, down or hung.\n"
     "It requires the cluster secret and notifies all reachable nodes on their peer ports.\n"
     "If some keys have no reachable replica, the command is rejected unless you use\n"
-    "\\fB\\-\\-add\\-missing\\fR or \\fB\\-\\-force\\fR.\n"
+    "\\fB\\-\\-force\\fR.\n"
     "A node that is drained while it is up stays drained, even after a restart.\n"
     ".PP\n"
     ".B ringctl failover \\-\\-back\n"

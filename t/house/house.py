@@ -65,7 +65,7 @@ def ringctl_part(path):
     """The entry of RINGCTL for a file of ringctl/."""
     if len(path.parts) > 2:
         return path.parts[1]
-    return "commands" if path.stem in ("main", "usage", "remembered") else "shared"
+    return "commands" if path.stem in ("main", "options", "usage", "help", "mistakes", "completion", "remembered") else "shared"
 
 
 def ringctl_may_use(user, used):
