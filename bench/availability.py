@@ -1,6 +1,13 @@
 """bench/availability.py: bench/failover --availability: what a Redis Cluster client sees of an upgrade, a crash and a dead machine.
 
-bench/README.md defines a failed request, an outage and a confirmed write."""
+bench/README.md defines a failed request and an outage. A lost write was acknowledged, and is missing after the event.
+Two more clients send writes that WAIT 1 confirms, every 10 ms; they do not count as requests.
+
+In an upgrade, each of our nodes in turn gets SIGTERM, starts again and fails back. In each of Valkey's shards, the replica is
+restarted and promoted by CLUSTER FAILOVER, and the former primary is restarted. Valkey starts a full resync without its default delay.
+A failed node starts again, empty, once requests succeed without it.
+
+The events that fit into a year are the 3,154 s that 99.99 % leaves, divided by the mean outage, or by the seconds of traffic that fail."""
 
 import argparse
 import asyncio

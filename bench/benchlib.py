@@ -48,11 +48,13 @@ STANDARD = {
 STANDARD_KEYS = 500000
 
 
+class HelpFormatter(argparse.RawDescriptionHelpFormatter, argparse.ArgumentDefaultsHelpFormatter):
+    """Shows the defaults, and keeps the lines of a script's description."""
+
+
 def plain_arguments(text: str | None) -> argparse.ArgumentParser:
     """A parser with what every script takes."""
-    parser = argparse.ArgumentParser(
-        description=text, formatter_class=argparse.ArgumentDefaultsHelpFormatter
-    )
+    parser = argparse.ArgumentParser(description=text, formatter_class=HelpFormatter)
     parser.add_argument(
         "--build",
         default=os.environ.get("RC_BUILDDIR", "."),
