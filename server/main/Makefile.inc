@@ -7,7 +7,7 @@ server_main_libmain_a_SOURCES = \
 	server/main/daemon.c server/main/daemon.h \
 	server/main/exposure.c server/main/exposure.h \
 	server/main/ignored.c server/main/ignored.h \
-	server/main/help.c \
+	server/main/help.c server/main/tbl/help_groups.h \
 	server/main/login_request.c server/main/login_request.h \
 	server/main/maintenance.c server/main/maintenance.h \
 	server/main/named_option.c server/main/named_option.h \

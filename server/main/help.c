@@ -4,6 +4,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/slice.h"
+
 #define TEXT_COLUMN 28
 #define TEXT_RIGHT  80
 
@@ -131,10 +133,12 @@ static void
 help_row(FILE *out, enum setting_id id)
 {
 	const struct setting_row *row = settings_row(id);
-	char option[128], choices[256], value[SETTINGS_ERROR_MAX], text[1536];
+	char option[128] = "-o ", choices[256], value[SETTINGS_ERROR_MAX], text[1536];
 	int width;
+	const size_t skip =
+	    row->place == PLACE_SUB || row->place == PLACE_OWNSUB ? strlen(option) : 0;
 
-	spell_option(id, option, sizeof(option));
+	spell_option(id, option + skip, sizeof(option) - skip);
 	spell_choices(id, choices, sizeof(choices));
 	if (row->effect == EFFECT_ABSENT)
 		(void)snprintf(text, sizeof(text), "%s (not supported by this build)", row->text);
@@ -156,15 +160,32 @@ help_row(FILE *out, enum setting_id id)
 	print_wrapped(out, text, (size_t)width);
 }
 
-static void
-help_place(FILE *out, enum setting_place place)
+static bool
+is_in_help(const struct setting_row *row)
 {
-	for (unsigned id = 0; id < SETTING_COUNT; id++) {
-		const struct setting_row *row = settings_row(id);
+	return row->place != PLACE_STATE && row->effect != EFFECT_UNNAMED &&
+	    !(row->place == PLACE_SUB && row->effect == EFFECT_COMPAT);
+}
 
-		if (row->place == place && row->effect != EFFECT_UNNAMED &&
-		    !(place == PLACE_SUB && row->effect == EFFECT_COMPAT))
-			help_row(out, id);
+/* Prints the options that NAMES specify, as in tbl/help_groups.h, unless they are in SHOWN already. */
+static void
+help_group(FILE *out, const char *title, const char *names, bool shown[SETTING_COUNT])
+{
+	(void)fprintf(out, "\n%s:\n", title);
+	for (struct slice rest = slice_of_string(names); rest.len > 0;) {
+		const struct slice name = slice_take_until(&rest, ' ');
+		const bool is_prefix = name.ptr[name.len - 1] == '*';
+
+		for (unsigned id = 0; id < SETTING_COUNT; id++) {
+			const struct setting_row *row = settings_row(id);
+
+			if (shown[id] || !is_in_help(row))
+				continue;
+			shown[id] = is_prefix ? strncmp(row->name, name.ptr, name.len - 1) == 0
+					      : slice_is(name, row->name);
+			if (shown[id])
+				help_row(out, id);
+		}
 	}
 }
 
@@ -182,22 +203,45 @@ help_compat(FILE *out)
 			len += (size_t)snprintf(names + len, sizeof(names) - len, "%s%s",
 			    len == 0 ? "" : " ", row->name);
 	}
-	(void)fprintf(out, "%-*s", TEXT_COLUMN, "accepted but ignored:");
+	(void)fprintf(out, "%-*s", TEXT_COLUMN, "ignored after -o:");
 	print_wrapped(out, names, TEXT_COLUMN);
 }
+
+static const char introduction[] =
+    "usage: ringcached [option...]\n"
+    "\n"
+    "Examples:\n"
+    "  ringcached -m 1024 -l 127.0.0.1                      # replace memcached\n"
+    "  ringcached --profile=redis --data-dir=data           # replace Redis\n"
+    "  ringcached --peers=host1,host2,host3 --secret=FILE   # one node of a cluster\n"
+    "\n"
+    "Common options:\n"
+    "  -m <megabytes>            memory for items, such as 512 or 4g (default: 64)\n"
+    "  -p <port>                 port for all clients (default: 11211)\n"
+    "  -l <address>              addresses to listen on (default: all interfaces)\n"
+    "  -c <connections>          connection limit (default: 1024)\n"
+    "  -t <threads>              worker threads (default: 4)\n"
+    "  -u <user>                 run as this user; required when started as root\n"
+    "  --config=<file>           read options from this file\n"
+    "  --password-file=<file>    require the password in this file\n"
+    "  --data-dir=<directory>    keep the items across restarts\n"
+    "  --http=<address>          serve the dashboard and metrics on this host:port\n"
+    "\n"
+    "All options follow, grouped by task.\n";
 
 void
 options_help(FILE *out)
 {
-	(void)fprintf(out, "ringcached %s\n", PACKAGE_VERSION);
-	help_place(out, PLACE_OPTION);
-	(void)fprintf(out, "%-*scomma-separated extended options; see below\n", TEXT_COLUMN,
-	    "-o, --extended=<list>");
-	(void)fprintf(out, "\nRingcache options (not in memcached):\n");
-	help_place(out, PLACE_OWN);
-	(void)fprintf(out, "\nExtended options (-o name, -o name=value, -o no_name):\n");
-	help_place(out, PLACE_SUB);
-	help_place(out, PLACE_OWNSUB);
+	bool shown[SETTING_COUNT] = {false};
+
+	/* Programs read the version from the first line, as with memcached. */
+	(void)fprintf(out, "ringcached %s\n%s", PACKAGE_VERSION, introduction);
+#define GROUP(title, names) help_group(out, title, names, shown);
+#include "server/main/tbl/help_groups.h"
+#undef GROUP
+	(void)fprintf(out, "%-*s", TEXT_COLUMN, "-o, --extended=<list>");
+	print_wrapped(
+	    out, "comma-separated extended options: name, name=value or no_name", TEXT_COLUMN);
 	help_compat(out);
 	(void)fputs(
 	    "\nThe defaults are those of --profile=cache. man ringcached explains each choice,\n"

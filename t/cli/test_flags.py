@@ -1,5 +1,6 @@
 """t/cli/test_flags.py: command lines that are refused, or that only print: status and text beside memcached's."""
 
+import fnmatch
 import os
 import re
 import sys
@@ -174,6 +175,20 @@ class Flags(unittest.TestCase):
         status, text = run("-i")
         self.assertEqual(status, 0)
         self.assertIn("Redistribution", text)
+
+    def test_help_begins_with_a_screen_and_has_each_option_once(self):
+        screen, groups = run("--help")[1].split("All options follow, grouped by task.\n")
+        self.assertRegex(screen, r"^ringcached \S+\nusage: ringcached ")
+        self.assertLessEqual(screen.count("\n"), 23)
+        self.assertEqual(screen.count("\n  ringcached "), 3)
+        self.assertNotIn("UDP", screen)
+        names = re.findall(r"(?m)^(?:-\w, --|--|-o )([\w-]+)", groups)
+        self.assertEqual(len(names), len(set(names)))
+        self.assertRegex(groups, r"\nEncrypt connections:\n-Z, --enable-ssl (.+\n)+-o ssl_key=")
+        with open(os.path.join(os.path.dirname(__file__), "../../server/main/tbl/help_groups.h"), encoding="utf-8") as table:
+            for row in table.read().split("\nGROUP(")[1:]:
+                for pattern in " ".join(re.findall(r'"(.*?)"', row)[1:]).split():
+                    self.assertTrue(fnmatch.filter(names, pattern), pattern)
 
     def test_default_sizes_are_in_the_unit_of_their_option(self):
         entries = [" ".join(entry.split()) for entry in re.split(r"\n(?=\S)", run("--help")[1])]
