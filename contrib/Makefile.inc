@@ -1,5 +1,9 @@
 bashcompletiondir = $(datadir)/bash-completion/completions
 bashcompletion_DATA = contrib/completions/ringctl
+zshcompletiondir = $(datadir)/zsh/site-functions
+dist_zshcompletion_DATA = contrib/completions/_ringctl
+fishcompletiondir = $(datadir)/fish/vendor_completions.d
+dist_fishcompletion_DATA = contrib/completions/ringctl.fish
 prometheusdir = $(pkgdatadir)/prometheus
 dist_prometheus_DATA = contrib/prometheus/ringcache.rules.yml
 grafanadir = $(pkgdatadir)/grafana

@@ -4,13 +4,16 @@ ringctl_ringctl_SOURCES = \
 	ringctl/address.c \
 	ringctl/ask.c \
 	ringctl/buffer.h \
+	ringctl/completion.c \
 	ringctl/fleet.c ringctl/fleet.h \
+	ringctl/help.c ringctl/help.h \
 	ringctl/host_addresses.c ringctl/host_addresses.h \
 	ringctl/kept.c ringctl/kept.h \
 	ringctl/key_text.c ringctl/key_text.h \
 	ringctl/kubernetes.c ringctl/kubernetes.h \
 	ringctl/load_batch.c ringctl/load_batch.h \
 	ringctl/main.c \
+	ringctl/mistakes.c ringctl/mistakes.h \
 	ringctl/operator.c \
 	ringctl/option_ids.h \
 	ringctl/options.c ringctl/options.h \
@@ -36,6 +39,7 @@ ringctl_ringctl_SOURCES = \
 	ringctl/writer.c ringctl/writer.h \
 	ringctl/tbl/commands.h \
 	ringctl/tbl/options.h \
+	ringctl/tbl/redis_cli.h \
 	ringctl/tbl/skips.h \
 	ringctl/tbl/statuses.h
 ringctl_ringctl_LDADD = ringctl/upstream/libredis.a ringctl/parsers/libparsers.a \

@@ -7,9 +7,11 @@
  */
 #include <errno.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/host_port.h"
 #include "base/number.h"
+#include "ringctl/buffer.h"
 #include "ringctl/ringctl.h"
 
 #define DEFAULT_PORT 11211u
@@ -50,22 +52,32 @@ parse_host_port(struct slice text, struct address *a)
 	return true;
 }
 
-/* Returns whether TEXT leaves the port to the default. */
+/* Returns false if TEXT is no address. A port that TEXT leaves out is 0. */
 static bool
-parse(struct slice text, struct address *a)
+parse_as_written(struct slice text, struct address *a)
 {
 	const char *slash = memrchr(text.ptr, '/', text.len);
 	const size_t len = slash != NULL ? (size_t)(slash - text.ptr) : text.len;
 	const bool is_path = text.len > 0 && text.ptr[0] == '/';
-	bool lacks_port;
 
 	*a = (struct address){.host = text, .port = is_path ? DEFAULT_PORT : 0};
 	if (is_path)
-		return false;
-	if (len == 0 || !parse_host_port(slice_of(text.ptr, len), a) ||
-	    (slash != NULL &&
-		!host_port_number(slice_of(slash + 1, text.len - len - 1), &a->peer_port)))
+		return true;
+	return len > 0 && parse_host_port(slice_of(text.ptr, len), a) &&
+	    (slash == NULL ||
+		host_port_number(slice_of(slash + 1, text.len - len - 1), &a->peer_port));
+}
+
+/* Returns whether TEXT leaves the port to the default. */
+static bool
+parse(struct slice text, struct address *a)
+{
+	bool lacks_port;
+
+	if (!parse_as_written(text, a))
 		refuse(text);
+	if (slice_has_prefix(text, "/"))
+		return false;
 	lacks_port = a->port == 0;
 	if (lacks_port)
 		a->port = DEFAULT_PORT;
@@ -116,9 +128,67 @@ has_default_port(const char *list)
 	return false;
 }
 
+static bool
+is_same_host(struct slice a, struct slice b)
+{
+	a = slice_is(a, "localhost") ? SLICE_LITERAL("127.0.0.1") : a;
+	b = slice_is(b, "localhost") ? SLICE_LITERAL("127.0.0.1") : b;
+	return a.len == b.len && strncasecmp(a.ptr, b.ptr, a.len) == 0;
+}
+
+/* Returns the entry of KNOWN for HOST. Its port is 0 if there is none, or if it has no port either. */
+static struct address
+find_known(struct slice host, struct slice known)
+{
+	struct address found = {0}, a;
+
+	while (known.len > 0) {
+		if (!parse_as_written(slice_take_until(&known, ','), &a) ||
+		    !is_same_host(a.host, host))
+			continue;
+		if (a.port == 0 || a.port == DEFAULT_PORT)
+			return a;
+		if (found.port == 0)
+			found = a;
+	}
+	return found;
+}
+
+const char *
+address_add_ports(const char *list, const char *known)
+{
+	static struct buffer result;
+
+	result.len = 0;
+	for (struct slice rest = slice_of_string(list); rest.len > 0;) {
+		const struct slice text = slice_take_until(&rest, ',');
+		struct address a, found = {0};
+		bool is_ipv6;
+
+		if (parse(text, &a))
+			found = find_known(a.host, slice_of_string(known));
+		buffer_printf(&result, "%s", result.len > 0 ? "," : "");
+		if (found.port == 0) {
+			buffer_put(&result, text.ptr, text.len);
+			continue;
+		}
+		is_ipv6 = host_is_ipv6(a.host);
+		buffer_printf(&result, "%s%.*s%s:%u", is_ipv6 ? "[" : "", (int)a.host.len,
+		    a.host.ptr, is_ipv6 ? "]" : "", found.port);
+		if (!a.guessed || found.peer_port != 0)
+			buffer_printf(&result, "/%u", a.guessed ? found.peer_port : a.peer_port);
+	}
+	buffer_put(&result, "", 1);
+	return allocated(result.failed ? NULL : result.data);
+}
+
 const char *
 address_hint(const struct options *o, const char *why)
 {
+	const char *about_login = login_hint(o, why);
+
+	if (about_login != NULL)
+		return about_login;
 	if (why == client_no_reply)
 		return ". If the server is loading its items, its log and systemctl status show the time left";
 	if (strcmp(why, strerror(ECONNREFUSED)) != 0 && strcmp(why, "timed out") != 0)

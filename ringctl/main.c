@@ -2,10 +2,13 @@
 #include <getopt.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/buffer.h"
 #include "ringctl/commands/config.h"
 #include "ringctl/fleet.h"
+#include "ringctl/help.h"
+#include "ringctl/mistakes.h"
 #include "ringctl/options.h"
 #include "ringctl/progress.h"
 #include "ringctl/server_url.h"
@@ -59,13 +62,35 @@ only_reads(const struct command *command, const struct arguments *a)
 		return a->count == 0;
 	if (command->run == run_pools)
 		return a->count == 0 || has_word("list", a->words[0]);
+	if (command->run == run_nodes)
+		return a->count == 0 || has_word("list", a->words[0]);
+	if (command->run == run_config)
+		return a->count == 0 ||
+		    (strcasecmp(a->words[0], "set") != 0 && strcasecmp(a->words[0], "unset") != 0);
 	if (command->run == run_stats)
 		return a->count == 0 || !has_word("reset", a->words[0]);
 	if (command->run == run_users)
 		return has_word("list check", a->words[0]);
 	return has_word(
-	    "status wait ready jobs ring top latency hotkeys commands memory bigkeys slow misses get help verify",
+	    "status wait ready jobs ring top latency hotkeys commands memory bigkeys slow misses get help verify ping version completion",
 	    command->name);
+}
+
+/* Returns the command that WORDS begin with, and its arguments in A. Capitals are a habit from
+ * redis-cli, where SHUTDOWN stops one server and not a cluster: so they only read. */
+static const struct command *
+choose_command(const struct arguments *words, struct arguments *a)
+{
+	const struct command *command = command_rows;
+
+	*a = (struct arguments){words->count - 1, words->words + 1};
+	while (command->name != NULL && strcasecmp(command->name, words->words[0]) != 0)
+		command++;
+	if (command->name == NULL ||
+	    (strcmp(command->name, words->words[0]) != 0 && !only_reads(command, a)))
+		mistakes_refuse_command(words);
+	mistakes_check_subcommand(command, a);
+	return command;
 }
 
 _Noreturn static void
@@ -114,8 +139,7 @@ refuse_unused_options(
 int
 main(int argc, char **argv)
 {
-	struct options options = {
-	    .server = "127.0.0.1:11211", .timeout = 3000, .import.parallel = 4};
+	struct options options = {.server = DEFAULT_SERVER, .timeout = 3000, .import.parallel = 4};
 	const struct command *command;
 	enum status status = STATUS_OK;
 	struct arguments arguments;
@@ -127,11 +151,10 @@ main(int argc, char **argv)
 	if (optind == argc && options.json)
 		die(STATUS_USAGE, "expected a command; run ringctl --help for usage");
 	if (optind == argc) {
-		usage_print(NULL);
+		help_print_summary();
 		return STATUS_USAGE;
 	}
-	command = command_require(argv[optind]);
-	arguments = (struct arguments){argc - optind - 1, argv + optind + 1};
+	command = choose_command(&(struct arguments){argc - optind, argv + optind}, &arguments);
 	if (arguments.count < command->least || arguments.count > command->most)
 		command_refuse_arguments(command);
 	refuse_unused_options(given, command, &arguments);

@@ -11,16 +11,17 @@
 #include "base/number.h"
 #include "base/quantity.h"
 #include "base/text_file.h"
+#include "ringctl/help.h"
+#include "ringctl/mistakes.h"
 #include "ringctl/parsers/url.h"
 #include "ringctl/remembered.h"
 
 #include "config.h"
 
-#define WAIT_MAX     86400u /* seconds */
-#define MAX_TTL_MAX  (3650u * 86400)
-#define RATE_MAX     100000000u
-#define PARALLEL_MAX 64u
-#define COUNT_OF(a)  (sizeof(a) / sizeof((a)[0]))
+#define WAIT_MAX    86400u /* seconds */
+#define MAX_TTL_MAX (3650u * 86400)
+#define RATE_MAX    100000000u
+#define COUNT_OF(a) (sizeof(a) / sizeof((a)[0]))
 
 /* Reads a length of time, in UNITs of MS milliseconds unless a unit stands behind it; returns it in these. */
 static int
@@ -123,16 +124,6 @@ apply_to_import(struct import_options *o, int letter, const char *value)
 	return true;
 }
 
-/* getopt has printed the cause. */
-_Noreturn static void
-exit_with_usage_error(void)
-{
-	(void)fputs("Run ringctl --help for usage.\n", stderr);
-	if (error_style.is_json)
-		print_json_error(STATUS_USAGE, "unknown option, or an option without its argument");
-	exit(STATUS_USAGE);
-}
-
 static void
 apply(struct options *o, int letter, char *value)
 {
@@ -211,7 +202,7 @@ apply(struct options *o, int letter, char *value)
 		(void)puts("ringctl " PACKAGE_VERSION);
 		exit(STATUS_OK);
 	default:
-		exit_with_usage_error();
+		ASSERT(false); /* mistakes_check_options has refused all other letters */
 	}
 }
 
@@ -240,26 +231,8 @@ exit_with_help(int argc, char **argv, const char *shorts, const struct option *l
 	opterr = 0;
 	while (getopt_long(argc, argv, shorts, longs, NULL) != -1)
 		;
-	usage_print(optind < argc ? command_find(argv[optind]) : NULL);
+	help_print(optind < argc ? command_find(argv[optind]) : NULL);
 	exit(STATUS_OK);
-}
-
-/* Looks ahead, so that an invalid option before --json is reported as JSON too. */
-static bool
-has_json_option(int argc, char **argv, const char *shorts, const struct option *longs)
-{
-	char **copy = allocated(calloc((size_t)argc + 1, sizeof(*copy)));
-	bool found = false;
-	int letter;
-
-	memcpy(copy, argv, (size_t)argc * sizeof(*copy));
-	opterr = 0;
-	while ((letter = getopt_long(argc, copy, shorts, longs, NULL)) != -1)
-		found |= letter == 'j';
-	opterr = 1;
-	optind = 0;
-	free(copy);
-	return found;
 }
 
 static void
@@ -313,33 +286,39 @@ unwanted_follow(int argc, char **argv)
 }
 
 void
-options_parse(struct options *o, bool given[OPTION_LETTERS], int argc, char **argv)
+options_describe(struct option_syntax *syntax, int argc, char **argv)
 {
-	static const char POOL_LETTERS[] = POOL_OPTIONS;
-	static struct buffer aliases, groups, masters;
-	struct long_options longs = {0};
-	char shorts[2 * OPTION_LETTERS + 1] = "";
 	size_t n = 0;
-	int letter;
 
 	for (const struct option_row *row = option_rows; row->name != NULL; row++) {
 		if (row->letter == unwanted_follow(argc, argv))
 			continue;
-		long_options_add(&longs, row->name,
+		long_options_add(&syntax->longs, row->name,
 		    row->argument != NULL ? required_argument : no_argument, row->letter);
 		if (row->letter > OPTION_LAST_LETTER)
 			continue;
-		shorts[n++] = (char)row->letter;
+		syntax->shorts[n++] = (char)row->letter;
 		if (row->argument != NULL)
-			shorts[n++] = ':';
+			syntax->shorts[n++] = ':';
 	}
-	long_options_keep_abbreviations(&longs, RELEASED, COUNT_OF(RELEASED));
-	error_style.is_json = has_json_option(argc, argv, shorts, longs.rows);
-	while ((letter = getopt_long(argc, argv, shorts, longs.rows, NULL)) != -1) {
+	long_options_keep_abbreviations(&syntax->longs, RELEASED, COUNT_OF(RELEASED));
+}
+
+void
+options_parse(struct options *o, bool given[OPTION_LETTERS], int argc, char **argv)
+{
+	static const char POOL_LETTERS[] = POOL_OPTIONS;
+	static struct buffer aliases, groups, masters;
+	struct option_syntax syntax = {0};
+	int letter;
+
+	options_describe(&syntax, argc, argv);
+	mistakes_check_options(&syntax, argc, argv);
+	while ((letter = getopt_long(argc, argv, syntax.shorts, syntax.longs.rows, NULL)) != -1) {
 		const char *of_pool = strchr(POOL_LETTERS, letter);
 
 		if (letter == 'h')
-			exit_with_help(argc, argv, shorts, longs.rows);
+			exit_with_help(argc, argv, syntax.shorts, syntax.longs.rows);
 		if (letter == OPTION_KEEP)
 			add_keep_rule(o, optarg);
 		else if (letter == OPTION_ALIAS)
@@ -385,14 +364,30 @@ options_apply_remembered(struct options *o, const bool given[OPTION_LETTERS])
 	error_style.place = NULL;
 	o->has_timeout = options['t'].value != NULL;
 	if (given['W'] && given['u'])
-		die(STATUS_USAGE, "--user and --password-file cannot be used together");
+		die(STATUS_USAGE,
+		    "--user and --password-file cannot be used together; each takes a file. For a named user, pass only --user=FILE with a NAME:PASSWORD line");
 	if (origins['W'] > origins['u']) {
 		o->user = o->password_file;
 		origins['u'] = origins['W'];
 	}
 	server_url_apply(o, origins);
+	if (o->has_server)
+		o->server = address_add_ports(o->server, remembered_servers());
 	o->is_server_remembered = options['s'].value != NULL;
 	o->is_user_remembered = o->user != NULL && o->user == options['u'].value;
+}
+
+void
+options_apply_connection(struct options *o, char *const values[OPTION_LETTERS])
+{
+	bool given[OPTION_LETTERS] = {false};
+
+	for (int letter = 0; letter < OPTION_LETTERS; letter++) {
+		given[letter] = values[letter] != NULL;
+		if (given[letter])
+			apply(o, letter, values[letter]);
+	}
+	options_apply_remembered(o, given);
 }
 
 bool

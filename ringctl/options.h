@@ -6,11 +6,17 @@
 
 #include "ringctl/usage.h"
 
+/* Fills SYNTAX, which must be zeroed, for the command line ARGV. */
+void options_describe(struct option_syntax *syntax, int argc, char **argv);
+
 /* Reads the options, and moves the other words to ARGV[optind] and on. Exits after --help and --version. */
 void options_parse(struct options *o, bool given[OPTION_LETTERS], int argc, char **argv);
 
 /* Adds the options of the environment and the configuration file. */
 void options_apply_remembered(struct options *o, const bool given[OPTION_LETTERS]);
+
+/* Applies the connection options that are not NULL in VALUES, and then the remembered ones. */
+void options_apply_connection(struct options *o, char *const values[OPTION_LETTERS]);
 
 /* Settles the options whose meaning depends on COMMAND. Call it last. */
 void options_fit(struct options *o, const struct command *command);

@@ -10,12 +10,14 @@
 #include "base/closest.h"
 #include "base/config_file.h"
 #include "base/text_file.h"
+#include "ringctl/buffer.h"
 #include "ringctl/parsers/client_url.h"
 
 #define PREFIX "RINGCTL_"
 
 static struct remembered_option options[OPTION_LETTERS];
 static enum option_origin reading;
+static struct buffer servers; /* see remembered_servers */
 
 static char *
 joined(const char *a, const char *b)
@@ -130,10 +132,11 @@ require_option(const char *name, const char *place)
 static const struct option_row *
 require_letter(char letter, const char *place)
 {
-	for (const struct option_row *row = option_rows; row->name != NULL; row++)
-		if (row->letter == letter)
-			return row;
-	die(STATUS_USAGE, "%s: unknown option -%c", place, letter);
+	const struct option_row *row = option_find(letter);
+
+	if (row == NULL)
+		die(STATUS_USAGE, "%s: unknown option -%c", place, letter);
+	return row;
 }
 
 /* Takes a line such as "-s 10.0.0.1 --ca=ca.pem". WORDS ends with NULL. */
@@ -240,6 +243,34 @@ read_environment(void)
 	}
 }
 
+/* Puts the addresses of the current server option in front of SERVERS. An invalid URL has none. */
+static void
+note_servers(void)
+{
+	const char *text = options['s'].value;
+	struct buffer list = {0};
+	struct url_server server;
+	struct client_url url;
+
+	if (text == NULL)
+		return;
+	if (!client_url_is_meant(slice_of_string(text)))
+		buffer_printf(&list, "%s,", text);
+	else if (client_url_parse(slice_of_string(text), &url) == NULL)
+		while (url_next_server(&url.url, &server))
+			buffer_printf(&list, "%s,", server.name);
+	buffer_printf(&list, "%s%c", remembered_servers(), '\0');
+	(void)allocated(list.failed ? NULL : list.data);
+	buffer_fini(&servers);
+	servers = list;
+}
+
+const char *
+remembered_servers(void)
+{
+	return servers.len > 0 ? servers.data : "";
+}
+
 const struct remembered_option *
 remembered_read(const char *path, const bool given[OPTION_LETTERS])
 {
@@ -251,8 +282,11 @@ remembered_read(const char *path, const bool given[OPTION_LETTERS])
 	if (file != NULL && (is_required || access(file, F_OK) == 0))
 		read_file(file);
 	free(file);
+	note_servers();
 	reading = ORIGIN_VARIABLE;
 	read_environment();
+	if (given['s'] && options['s'].origin == ORIGIN_VARIABLE)
+		note_servers();
 	if (given['C'])
 		forget('K');
 	if (given['L'])

@@ -16,6 +16,10 @@ struct remembered_option {
  * NULL. --no-tls is reported as a --tls of "no". The result is never freed. Dies on bad input. */
 const struct remembered_option *remembered_read(const char *path, const bool given[OPTION_LETTERS]);
 
+/* After remembered_read: the addresses in the file, and before them those of an overridden variable,
+ * separated by commas. They may be invalid. */
+const char *remembered_servers(void);
+
 /* Whether the result of remembered_read has the option LETTER. */
 bool remembered_has(int letter);
 

@@ -124,8 +124,12 @@ bool address_next(struct slice *list, struct address *a);
 /* Dies where LIST has anything else. */
 void address_check(const char *list);
 
+/* Returns LIST, in which each host without a port has got its port in KNOWN, another list. If KNOWN has
+ * the host several times, the default port wins, and then the first. Valid until the next call. */
+const char *address_add_ports(const char *list, const char *known);
+
 /* Returns what to append to WHY, the reason for which --server did not answer: a remark on the
- * default address or port if the connection to it failed, and otherwise "". */
+ * default address or port if the connection to it failed, one on the login if that did, and otherwise "". */
 const char *address_hint(const struct options *o, const char *why);
 
 /* Returns the address of a node in the list of nodes. */
@@ -134,6 +138,12 @@ struct address address_of(const struct topology_node *node);
 /* ---------------------------------------------------------------- secrets.c */
 
 #define USER_MAX LOGIN_TEXT_MAX
+
+#define PASSWORD_ADVICE                                                                            \
+	"to log in, use --password-file=FILE, or set RINGCTL_SERVER=redis://[USER]:PASSWORD@HOST:PORT"
+
+/* Like address_hint, if WHY is a missing or a wrong password. Otherwise returns NULL. */
+const char *login_hint(const struct options *o, const char *why);
 
 /* Return the secret of the file that --secret names, and "name password" of that of --user. Die where it has none. */
 const struct secrets *secret_of(const struct options *o);

@@ -1,9 +1,11 @@
 /* ringctl/secrets.c: what ringctl proves who asks with: the secret of the cluster, or a user's name and password.
  * Each file is read when it is first needed, by whichever thread that is. */
+#include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "auth/image_variables.h"
 #include "cluster/secrets.h"
@@ -99,6 +101,13 @@ read_user(const struct options *o)
 	char error[LOGIN_ERROR_MAX];
 	bool is_read;
 
+	/* redis-cli's --pass and --user take the text itself, which the usual message would repeat. */
+	if (strchr("/.", o->user[0]) == NULL && access(o->user, F_OK) != 0)
+		die(STATUS_USAGE,
+		    "cannot read the %s: there is no such file. The option takes a file with %s",
+		    o->user == o->password_file ? "--password-file" : "--user file",
+		    o->user == o->password_file ? "the password, not the password itself"
+						: "a NAME:PASSWORD line, not the login itself");
 	if (o->user == o->password_file)
 		is_read = login_file_read_password(&login, o->user, error);
 	else
@@ -116,4 +125,23 @@ user_of(const struct options *o)
 		read_user(o);
 	(void)pthread_mutex_unlock(&lock);
 	return user;
+}
+
+const char *
+login_hint(const struct options *o, const char *why)
+{
+	static char text[USER_MAX + PATH_MAX + 128];
+	const bool lacks_login =
+	    why == client_needs_user || (client_needs_secret(why) && client_is_refusal(why));
+
+	if (lacks_login && o->user == NULL)
+		return getenv("REDISCLI_AUTH") != NULL
+		    ? ". For a password alone, use --password-file=FILE; ringctl does not read REDISCLI_AUTH"
+		    : ". For a password alone, use --password-file=FILE";
+	if (why != client_refused || o->user == NULL)
+		return NULL;
+	(void)snprintf(text, sizeof(text),
+	    ". The password in %s is wrong for the user %.*s, or that user is unknown or disabled",
+	    o->user, (int)strcspn(user_of(o), " "), user_of(o));
+	return text;
 }

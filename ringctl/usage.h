@@ -1,8 +1,12 @@
-/* ringctl/usage.h: the tables of commands and options, and the help that follows from them. */
+/* ringctl/usage.h: the tables of commands and options. */
 #ifndef RINGCTL_USAGE_H
 #define RINGCTL_USAGE_H
 
+#include "base/long_options.h"
 #include "ringctl/ringctl.h"
+
+#define DEFAULT_SERVER "127.0.0.1:11211"
+#define PARALLEL_MAX   64u
 
 /* A row of tbl/commands.h. */
 struct command {
@@ -21,14 +25,25 @@ struct option_row {
 	const char *name, *argument, *commands, *text;
 };
 
-/* Ends with a row whose name is NULL. */
+/* The options as getopt_long takes them. */
+struct option_syntax {
+	char shorts[2 * OPTION_LETTERS + 1];
+	struct long_options longs;
+};
+
+/* What getopt_long returns for a word that is no option, if its SHORTS begin with "-". */
+#define OPTION_WORD 1
+
+/* Both end with a row whose name is NULL. The rows of one command are adjacent. */
+extern const struct command command_rows[];
 extern const struct option_row option_rows[];
 
 /* Returns the first row of the command NAME, or NULL. */
 const struct command *command_find(const char *name);
 
-/* The same, but dies if there is no such command. */
-const struct command *command_require(const char *name);
+/* Whether the arguments of ROW begin with a subcommand, which is then in NAME. */
+#define SUBCOMMAND_MAX 32u
+bool command_subcommand(const struct command *row, char name[SUBCOMMAND_MAX]);
 
 /* Dies with the usage of COMMAND, which is the first row of its name. */
 _Noreturn void command_refuse_arguments(const struct command *command);
@@ -42,7 +57,10 @@ bool option_applies(const struct option_row *row, const struct command *command)
 /* Whether WORD is in the space-separated LIST. */
 bool has_word(const char *list, const char *word);
 
-/* Prints the help for COMMAND, or for all commands if COMMAND is NULL. */
-void usage_print(const struct command *command);
+/* Whether ROW says which server to ask, or how. */
+bool option_is_for_connection(const struct option_row *row);
+
+/* Returns the option with this letter or number, or NULL. */
+const struct option_row *option_find(int letter);
 
 #endif

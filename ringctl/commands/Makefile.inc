@@ -40,6 +40,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/misses.c \
 	ringctl/commands/node_progress.c ringctl/commands/node_progress.h \
 	ringctl/commands/nodes.c \
+	ringctl/commands/ping.c \
 	ringctl/commands/pod_secret.c \
 	ringctl/commands/pools.c \
 	ringctl/commands/problems.c ringctl/commands/problems.h \

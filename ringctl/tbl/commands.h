@@ -22,6 +22,7 @@ GROUP("Check the cluster")
 COMMAND(status,    "status", "",                        0, 0, "show the cluster's health and statistics for each node")
 COMMAND(wait,      "wait",   "",                        0, 0, "wait until all nodes are up and have caught up")
 COMMAND(ready,     "ready",  "",                        0, 0, "check that the node in --server is ready, whatever the state of its peers")
+COMMAND(ping,      "ping",   "",                        0, 0, "print PONG if the server answers and accepts the login")
 COMMAND(top,       "top",    "",                        0, 0, "show a live view of nodes, requests and hot keys; prints once if not on a terminal")
 COMMAND(ring,      "ring",   "[KEY]",                   0, 1, "show each node's share of the keys, or the primary, replicas and slot of KEY")
 COMMAND(stats,     "stats",  "[GROUP]",                 0, 1, "show each node's statistics, or a group such as conns, journal or replication")
@@ -126,5 +127,9 @@ COMMAND(pod_secret, "pod-secret", "NS NAME [SIDECAR]",  2, 3, "for the Helm char
 
 GROUP("Get help")
 COMMAND(help,      "help",   "[COMMAND]",               0, 2, "print the help for all commands, or for COMMAND")
+COMMAND(version,   "version", "",                       0, 0, "print the version of ringctl; status shows those of the nodes")
+COMMAND(completion, "completion", "bash",               1, 999, "print the script for tab completion in bash: source <(ringctl completion bash)")
+COMMAND(completion, "completion", "zsh",                1, 999, "the same for zsh, after compinit: source <(ringctl completion zsh)")
+COMMAND(completion, "completion", "fish",               1, 999, "the same for fish: ringctl completion fish | source")
 
 #undef GROUP

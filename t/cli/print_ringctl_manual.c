@@ -95,7 +95,8 @@ static const char head[] =
     "If a command fails, that JSON is an object with the members error and status, unless the command has a result.\n"
     "Options may come before or after the command. An argument of\n"
     ".B \\-\\-\n"
-    "ends the options.\n";
+    "ends the options. A command that only reads also works in capitals.\n"
+    "Tab completion for bash, zsh and fish is installed with ringctl. For node names, it asks the server for at most two seconds.\n";
 
 static const char setting_up[] =
     ".SH SETTING UP A CLUSTER\n"
@@ -117,6 +118,7 @@ static const char connecting[] =
     ".B \\-\\-server\n"
     "accepts a host, a port or both (10.0.0.1:11212, cache1, 11212, [::1]:11212), or the path of a Unix socket.\n"
     "The defaults are 127.0.0.1 and 11211. A server with a Redis profile listens on 6379, so write HOST:6379.\n"
+    "A host that is remembered with a port keeps that port, unless you give another.\n"
     "Given a comma\\-separated list, ringctl uses the first server that responds.\n"
     ".PP\n"
     "It also accepts a URL: redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS. The default port is 6379.\n"

@@ -41,6 +41,7 @@ BORROWED = {"ringctl/backup/journal_source.c": {"items/record.h", "items/scan.h"
             "ringctl/backup/parts.c": {"server/resp/types/object/object.h"},
             "ringctl/backup/past/node_log.h": {"server/journal/timeline/timeline.h"},
             "ringctl/commands/forecast.h": {"slab/quota/quota_table.h"},
+            "ringctl/completion.c": {"server/main/tbl/overrides.h", "server/settings/tbl/settings.h"},
             "ringctl/upstream/fingerprint.c": {"server/resp/hll/hll.h"},
             "ringctl/restore/footprint.c": {"server/resp/types/object/object.h"}}
 SOCKETS = r"(sys/socket|sys/epoll|netinet/.*|arpa/.*|netdb|event2/.*|event|liburing)\.h"

@@ -112,7 +112,8 @@ def story(system):
 
     # The manual pages, and a server that stays down once it is stopped.
     listing = system.run("dpkg", "-L", "ringcached")
-    for name in ("ringcached.1", "ringctl.1", "ringbench.1", "ringcached.service", "sysusers.d", "bash-completion/completions/ringctl"):
+    for name in ("ringcached.1", "ringctl.1", "ringbench.1", "ringcached.service", "sysusers.d", "bash-completion/completions/ringctl",
+                 "zsh/vendor-completions/_ringctl", "fish/vendor_completions.d/ringctl.fish"):
         assert name in listing, name
     system.run("systemctl", "stop", "ringcached")
     time.sleep(0.5)

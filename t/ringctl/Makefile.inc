@@ -30,6 +30,7 @@ SCRIPT_TESTS += \
 	t/ringctl/test_completion.py \
 	t/ringctl/test_export.py \
 	t/ringctl/test_follow.py \
+	t/ringctl/test_guesses.py \
 	t/ringctl/test_import.py \
 	t/ringctl/test_import_aof.py \
 	t/ringctl/test_jobs.py \

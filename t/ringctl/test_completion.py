@@ -1,110 +1,150 @@
-"""t/ringctl/test_completion.py: the bash completion offers what ringctl's tables of commands and options have."""
+"""t/ringctl/test_completion.py: tab completion: what the engine offers, and the Tab key in bash, zsh and fish."""
 
 import json
 import os
 import pty
 import re
 import select
+import shutil
+import socket
 import subprocess
 import sys
 import tempfile
+import termios
 import unittest
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
-from forms import sized  # noqa: E402
+from ringctl_runner import run_ringctl  # noqa: E402
 
-SCRIPT = Path(__file__).resolve().parents[2] / "contrib" / "completions" / "ringctl"
-os.environ["PATH"] = os.path.dirname(os.path.abspath(testlib.ringctl_path())) + os.pathsep + os.environ["PATH"]
-DRIVER = 'set -eu; . "$0"; COMP_WORDS=(ringctl "$@"); COMP_CWORD=$#; _ringctl; printf "%s\\n" "${COMPREPLY[@]}"'
+SCRIPTS = Path(__file__).resolve().parents[2] / "contrib" / "completions"
+RINGCTL = os.path.abspath(testlib.ringctl_path())
+os.environ["RINGCTL_SERVER"] = "127.0.0.1:%d" % testlib.free_ports(1)[0]  # never the default server
+ODD_NAME = "b$(id)`id`;&"
 
 
 def tables(*command):
-    return json.loads(testlib.run("--json", "help", *command, program=testlib.ringctl_path())[1])
+    return json.loads(run_ringctl("--json", "help", *command).stdout)
 
 
 def spelling(option):
     return "--" + option["name"] + ("=" if option["argument"] else "")
 
 
-class Completion(unittest.TestCase):
-    def setUp(self):
-        self.directory = tempfile.TemporaryDirectory()
-        self.addCleanup(self.directory.cleanup)
-        Path(self.directory.name, "my secret").touch()
-        Path(self.directory.name, "issued").mkdir()
+def offers(*words, **options):
+    """The cursor is at the end of the last word."""
+    done = run_ringctl("completion", "bash", "--", *words, status=None, **options)
+    assert done.stderr == "", done
+    return {line.split("\t")[0] for line in done.stdout.splitlines()}
 
-    def offers(self, *words):
-        """WORDS are split as bash splits them. The cursor is at the end of the last one."""
-        done = subprocess.run(["bash", "-c", DRIVER, SCRIPT, *words], cwd=self.directory.name, capture_output=True, text=True,
-                              timeout=testlib.PATIENCE, check=False)
-        self.assertEqual((done.returncode, done.stderr), (0, ""), words)
-        return {line for line in done.stdout.splitlines() if line}
 
+class Tables(unittest.TestCase):
     def test_commands_and_their_options(self):
         names = {row["name"] for row in tables()["commands"]}
-        self.assertEqual(self.offers(""), names)
-        self.assertEqual(self.offers("help", ""), names)
-        self.assertEqual(self.offers("--"), set(map(spelling, tables()["options"])))
-        for name in names - {"help", "backup", "certs", "import", "export", "verify", "restore"}:
+        self.assertEqual(offers(""), names)
+        self.assertEqual(offers("help", ""), names)
+        self.assertEqual(offers("--"), set(map(spelling, tables()["options"])))
+        for name in ("status", "nodes", "config", "init", "pools", "users"):
             table = tables(name)
             subcommands = {match[0] for row in table["commands"] if (match := re.match(r"[a-z][a-z-]*", row["arguments"]))}
-            files = {"my secret", "issued"} if name in ("backup", "restore") else set()
-            self.assertEqual(self.offers(name, ""), subcommands | files, name)
-        for name in names:
-            self.assertEqual(self.offers(name, "-"), set(map(spelling, tables(name)["options"])), name)
-
-    def test_arguments_of_options(self):
-        commands = self.offers("")
-        self.assertEqual((self.offers("pools", "--follow", ""), self.offers("pools", "--follow", "east", "s")), (set(), {"set"}))
-        options = tables()["options"]
-        one_of_each_kind = {(option["argument"], bool(option["letter"])): option for option in options}.values()
-        for option in sized(one_of_each_kind, options):
-            if option["argument"] == "REGIONS":  # without the command pools, --follow is the flag of import
-                continue
-            expected = {None: commands, "FILE": {"my secret", "issued"}}.get(option["argument"], set())
-            for word in ["--" + option["name"], *(dash + option["letter"] for dash in ("-", "-j") if option["letter"])]:
-                self.assertEqual(self.offers(word, ""), expected, word)
-            if option["argument"]:
-                self.assertEqual(self.offers("--" + option["name"], "="), expected, option)
-                self.assertEqual(self.offers("--" + option["name"], "=", "x", "statu"), {"status"}, option)
+            self.assertEqual(offers(name, ""), subcommands, name)
+            self.assertEqual(offers(name, "-"), set(map(spelling, table["options"])), name)
 
     def test_positions(self):
-        self.assertEqual(self.offers("-s", "10.0.0.1", ":", "11211", "nodes", "-j", "re"), {"remove", "replace"})
-        self.assertEqual(self.offers("-s", "[", "::", "1]", ":", "11211", "-S", "nodes", "statu"), {"status"})
-        self.assertEqual(self.offers("nodes", "add", ""), set())
-        self.assertEqual(self.offers("get", "--", "--"), set())
-        self.assertEqual(self.offers("certs", ""), {"issued"})
-        self.assertEqual(self.offers("import", ""), {"my secret", "issued"})
-
-    def test_tab_key(self):
-        """A real shell completes the line. A function in place of ringctl prints the arguments."""
-        master, slave = pty.openpty()
-        self.addCleanup(os.close, master)
-        shell = subprocess.Popen(["bash", "--norc", "-i"], stdin=slave, stdout=slave, stderr=slave, cwd=self.directory.name, start_new_session=True,
-                                 env={"PATH": os.environ["PATH"], "TERM": "dumb", "INPUTRC": os.devnull, "HISTFILE": "", "PS1": "ready> ", "SCRIPT": SCRIPT})
-        self.addCleanup(shell.wait)
-        self.addCleanup(shell.kill)
-        os.close(slave)
-
-        def until_prompt():
-            seen = b""
-            while not seen.endswith(b"\nready> ") and seen != b"ready> ":
-                self.assertTrue(select.select([master], [], [], testlib.PATIENCE)[0], seen)
-                seen += os.read(master, 4096)
-            return seen
-        until_prompt()
-        os.write(master, b'. "$SCRIPT"; ringctl() { printf "<%s>" "$@"; echo; }\n')
-        until_prompt()
-        os.write(master, b"ringctl -s a:1 --sec\tmy\tnod\twei\t\n")
-        self.assertIn(b"<-s><a:1><--secret=my secret><nodes><weight>", until_prompt())
+        for words, expected in ((["-s", "a:1", "nodes", "-j", "re"], {"remove", "replace"}), (["-jS", "nodes", "statu"], {"status"}),
+                                (["--sec", ""], {":files"}), (["-jS", ""], {":files"}), (["--secret=x"], {":files"}), (["-s", ""], set()),
+                                (["init", "--dir", ""], {":directories"}), (["export", "--format=r"], {"--format=rdb"}),
+                                (["export", "--format", ""], {"rdb", "jsonl"}), (["pools", "--follow", "east", "s"], {"set"}),
+                                (["import", "--follow", ""], {":files"}), (["certs", ""], {":directories"}), (["nodes", "add", ""], set()),
+                                (["get", "--", "--"], set()), (["--fly", "--timeout=x", "-h", "pin"], {"ping"}), (["fly", ""], set()),
+                                (["config", "set", "memory-l"], {"memory-limit"}), (["config", "set", "memory-limit", ""], set()),
+                                (["config", "get", "port", "data-"], {"data-dir"}), (["config", "set", "data-"], set()),
+                                (["config", "unset", "threads", "conn-"], {"conn-limit"}), (["config", "conn-"], {"conn-limit"})):
+            self.assertEqual(offers(*words), expected, words)
 
     def test_is_installed(self):
         environment = {name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "MFLAGS"))}
-        subprocess.run(["make", "-s", "-C", os.path.dirname(testlib.ringcached_path()), "-o", "Makefile", "install-bashcompletionDATA",
-                        "prefix=/usr", "DESTDIR=" + self.directory.name], env=environment, timeout=testlib.PATIENCE, check=True)
-        self.assertEqual(Path(self.directory.name, "usr/share/bash-completion/completions/ringctl").read_bytes(), SCRIPT.read_bytes())
+        with tempfile.TemporaryDirectory() as root:
+            subprocess.run(["make", "-s", "-C", os.path.dirname(testlib.ringcached_path()), "-o", "Makefile", "install-bashcompletionDATA",
+                            "install-dist_zshcompletionDATA", "install-dist_fishcompletionDATA", "prefix=/usr", "DESTDIR=" + root],
+                           env=environment, timeout=testlib.PATIENCE, check=True)
+            for shell, path in (("bash", "bash-completion/completions/ringctl"), ("zsh", "zsh/site-functions/_ringctl"),
+                                ("fish", "fish/vendor_completions.d/ringctl.fish")):
+                self.assertEqual(Path(root, "usr/share", path).read_text(encoding="utf-8"), run_ringctl("completion", shell).stdout)
+
+
+class WithNodes(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.home = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        (cls.home / "issued").mkdir()
+        (cls.home / "my secret").write_text("0123456789abcdef0123456789abcdef", encoding="ascii")
+        cls.port, peer_port, *others = testlib.free_ports(6)
+        peers = f"alpha=127.0.0.1:{cls.port}/{peer_port},{ODD_NAME}=127.0.0.1:{others[0]}/{others[1]},c:1=127.0.0.1:{others[2]}/{others[3]}"
+        server = testlib.Node(cls.port, ["-t", "1", "--peers", peers, "--node=alpha", "--secret", str(cls.home / "my secret")])
+        cls.addClassCleanup(server.kill)
+        server.wait_serving()
+        cls.server = f"127.0.0.1:{cls.port}"
+
+    def test_node_names(self):
+        for words in (["failover"], ["nodes", "remove", "x"], ["nodes", "weight"], ["move", "key"], ["promote", "x"]):
+            testlib.wait_for(lambda w=words: offers("-s", self.server, *w, "") == {"alpha", ODD_NAME, "c:1"}, f"the names after {words}")
+        testlib.wait_for(lambda: offers("failover", "a", env=dict(os.environ, RINGCTL_SERVER=self.server)) == {"alpha"}, "a remembered server")
+        self.assertEqual(offers("-s", self.server, "failover", "alpha", ""), set())
+
+    def test_failures_are_silent(self):
+        with socket.create_server(("127.0.0.1", 0)) as mute:
+            self.assertEqual(offers("-s", "127.0.0.1:%d" % mute.getsockname()[1], "-t", "600000", "failover", ""), set())
+        self.assertEqual(offers("-s", "a:b", "failover", ""), set())
+        os.mkfifo(self.home / "issued/pipe")
+        self.assertEqual(offers("-s", self.server, "-F", self.home / "issued/pipe", "failover", ""), set())
+
+    def press_tab(self, shell, setup):
+        """A real shell completes lines."""
+        if shutil.which(shell[0]) is None:
+            self.skipTest(f"there is no {shell[0]}")
+        master, slave = pty.openpty()
+        self.addCleanup(os.close, master)
+        termios.tcsetwinsize(master, (50, 400))
+        environment = dict(os.environ, PATH=os.path.dirname(RINGCTL) + os.pathsep + os.environ["PATH"], TERM="vt100", HOME=str(self.home / "issued"),
+                           INPUTRC=os.devnull, XDG_CONFIG_HOME=str(self.home / "issued"), XDG_DATA_HOME=str(self.home / "issued"))
+        process = subprocess.Popen(["setsid", "-c", *shell], stdin=slave, stdout=slave, stderr=slave, cwd=self.home, env=environment)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        os.close(slave)
+
+        def run(keys, output):
+            """Returns the match of OUTPUT, once the next prompt shows that the shell reads keys again."""
+            os.write(master, keys.encode())
+            seen = b""
+            while not (match := re.search(output + "(?s:.*)ready> ", seen.decode(errors="replace"))):
+                self.assertTrue(select.select([master], [], [], testlib.PATIENCE)[0], seen)
+                seen += os.read(master, 4096).replace(b"\0", b"")
+            return match
+
+        def complete(keys):
+            """Ctrl-A puts printf in front of the completed line, which then shows its arguments."""
+            return run(f"ringctl {keys}\x01printf '<%s>' \n", r"<ringctl><([^\r\n\x1b]*)>")[1].split("><")
+        run(setup + "\n", "")
+        self.assertEqual(complete(f"-s {self.server} --sec\tmy\tnod\twei\t"), ["-s", self.server, "--secret=my secret", "nodes", "weight"])
+        self.assertEqual(complete("config se\tmemory-l\t"), ["config", "set", "memory-limit"])
+        self.assertEqual(complete("export --form\tr\tmy\t"), ["export", "--format=rdb", "my secret"])
+        self.assertRegex(complete("certs i\t")[1], "^issued/?$")
+        testlib.wait_for(lambda: complete(f"--server={self.server} promote a\tb\tc:\t")[2:] == ["alpha", ODD_NAME, "c:1"], "the names of the nodes")
+
+    def test_bash(self):
+        self.press_tab(["bash", "--norc", "-i"], "source <(ringctl completion bash); PS1=ready'> '")
+
+    def test_zsh_with_the_installed_file(self):
+        self.press_tab(["zsh", "-f", "-i"], f"bindkey -e; fpath+=('{SCRIPTS}'); autoload compinit; compinit -uD; unsetopt prompt_sp; PS1=ready'> '")
+
+    def test_zsh(self):
+        self.press_tab(["zsh", "-f", "-i"], "bindkey -e; autoload compinit; compinit -uD; source <(ringctl completion zsh); unsetopt prompt_sp; PS1=ready'> '")
+
+    def test_fish(self):
+        (self.home / "issued/fish/generated_completions").mkdir(parents=True)  # or fish starts to read all manual pages
+        self.press_tab(["fish", "-i"], "set fish_autosuggestion_enabled 0; ringctl completion fish | source; function fish_prompt; printf '\\nready%s .' '>'; end")
 
 
 if __name__ == "__main__":

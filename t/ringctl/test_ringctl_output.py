@@ -48,7 +48,7 @@ class Help(unittest.TestCase):
     def test_overview(self):
         overview = ringctl("--help")
         self.assertEqual(overview[0], 0)
-        for words in (["help"], ["-h", "--fly"], ["fly", "--help"]):
+        for words in (["help"], ["-h"], ["-h", "--fly"], ["fly", "--help"]):
             self.assertEqual(ringctl(*words), overview, words)
         self.assertEqual(ringctl("help", "fly")[0], 2)
 
