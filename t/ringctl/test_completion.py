@@ -100,6 +100,16 @@ class WithNodes(unittest.TestCase):
         os.mkfifo(self.home / "issued/pipe")
         self.assertEqual(offers("-s", self.server, "-F", self.home / "issued/pipe", "failover", ""), set())
 
+    def test_an_encrypted_key_does_not_prompt(self):
+        key = self.home / "issued/key.pem"
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-subj", "/CN=a", "-passout", "pass:secret", "-keyout", key, "-out", f"{key}.crt"],
+                       capture_output=True, check=True)
+        master, slave = pty.openpty()
+        self.addCleanup(os.close, master)
+        self.addCleanup(os.close, slave)
+        self.assertEqual(offers("-s", self.server, "-C", f"{key}.crt", "-K", key, "failover", "", prefix=("setsid", "-cw"), stdin=slave), set())
+        self.assertEqual(select.select([master], [], [], 0)[0], [])
+
     def press_tab(self, shell, setup):
         """A real shell completes lines."""
         if shutil.which(shell[0]) is None:
@@ -144,7 +154,8 @@ class WithNodes(unittest.TestCase):
 
     def test_fish(self):
         (self.home / "issued/fish/generated_completions").mkdir(parents=True)  # or fish starts to read all manual pages
-        self.press_tab(["fish", "-i"], "set fish_autosuggestion_enabled 0; ringctl completion fish | source; function fish_prompt; printf '\\nready%s .' '>'; end")
+        self.press_tab(["fish", "-i"],
+                       "set fish_autosuggestion_enabled 0; ringctl completion fish | source; function fish_prompt; printf '\\nready%s .' '>'; end")
 
 
 if __name__ == "__main__":

@@ -78,6 +78,15 @@ class Guesses(unittest.TestCase):
         self.assertIn("memory-limit", self.ringctl("-W right CONFIG GET memory-limit").stdout)
         self.ringctl("-s 127.0.0.1:%d ping" % testlib.free_ports(1)[0], status=3)
 
+    def test_ping_with_the_secret(self):
+        """A port that accepts only the binary protocol leaves ringctl the peer port."""
+        port, peer_port = testlib.free_ports(2)
+        secret = str(self.home / "secret")
+        Path(secret).write_text("0123456789abcdef" * 2, encoding="ascii")
+        node = testlib.Node(port, ["-t", "1", "-B", "binary", f"--peers=a=127.0.0.1:{port}/{peer_port}", "--secret", secret])
+        self.addCleanup(node.kill)
+        testlib.wait_for(lambda: run_ringctl("-S", secret, "ping", at=f"127.0.0.1:{port}/{peer_port}", status=None).stdout == "PONG\n", "PONG")
+
     def test_a_guess_changes_nothing(self):
         self.ringctl("-W right set k v")
         self.assert_hints({"-W right " + line: "ringctl " + hint for line, hint in (
