@@ -129,8 +129,8 @@ machine_cores(void)
 	return (unsigned)MIN((uint64_t)CPU_COUNT(&allowed), limit);
 }
 
-static uint64_t
-physical_memory(void)
+uint64_t
+machine_physical_memory(void)
 {
 	return (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
 }
@@ -140,7 +140,7 @@ machine_container_memory(void)
 {
 	const uint64_t limit = machine_cgroup_memory("");
 
-	return limit < physical_memory() ? limit : 0;
+	return limit < machine_physical_memory() ? limit : 0;
 }
 
 uint64_t
@@ -148,7 +148,7 @@ machine_memory(void)
 {
 	const uint64_t limit = machine_container_memory();
 
-	return limit != 0 ? limit : physical_memory();
+	return limit != 0 ? limit : machine_physical_memory();
 }
 
 /* MemAvailable of proc(5), or UINT64_MAX. */

@@ -7,7 +7,10 @@
 /* In bytes: the physical memory, or the limit of the process' cgroup if that is lower. */
 uint64_t machine_memory(void);
 
-/* That limit of the cgroup, or 0 if it is not lower. */
+/* The physical memory alone. It reads no file. */
+uint64_t machine_physical_memory(void);
+
+/* The limit of the cgroup, or 0 if it is not lower. */
 uint64_t machine_container_memory(void);
 
 /* The same as machine_memory, but at most what other processes had left at the first call, which

@@ -149,6 +149,7 @@ put_problem(struct json *j, const struct facts *f, enum cause cause)
 static void
 put_capacity(struct json *j, const struct facts *f)
 {
+	struct buffer text = {0};
 	struct capacity c;
 
 	if (!capacity_of(f, &c)) {
@@ -160,7 +161,11 @@ put_capacity(struct json *j, const struct facts *f)
 	json_put_number(j, "writable_bytes", c.writable);
 	if (c.limited_by < f->count)
 		json_put_string(j, "limited_by", topology_node_name(f->topology, c.limited_by));
+	json_put_flag(j, "known", c.doubt == CAPACITY_KNOWN);
+	capacity_describe(f, &c, &text);
+	json_put_string(j, "text", buffer_bytes(&text));
 	json_close(j, '}');
+	buffer_fini(&text);
 }
 
 static void

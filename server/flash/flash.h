@@ -96,6 +96,9 @@ void flash_stats(const struct flash *f, struct flash_stats *stats);
 /* INDEX is below flash_stats.files. */
 struct flash_file_stats flash_file_stats(const struct flash *f, unsigned index);
 
+/* The bytes of values that the healthy files can still take. */
+uint64_t flash_free_bytes(const struct flash *f);
+
 /* The bytes of values that the pool in SLOT can move out before it evicts, if its memory is full. F may
  * be NULL. */
 uint64_t flash_room(const struct flash *f, unsigned slot);

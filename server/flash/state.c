@@ -179,12 +179,10 @@ flash_stats(const struct flash *f, struct flash_stats *stats)
 }
 
 uint64_t
-flash_room(const struct flash *f, unsigned slot)
+flash_free_bytes(const struct flash *f)
 {
 	uint64_t room = 0;
 
-	if (f == NULL || !flash_has_surplus(f->store, slot))
-		return 0;
 	for (unsigned i = 0; i < f->file_count; i++) {
 		const uint64_t usable = file_usable_bytes(f->files[i]);
 		const uint64_t live = file_live_bytes(f->files[i]);
@@ -193,6 +191,12 @@ flash_room(const struct flash *f, unsigned slot)
 			room += usable - live;
 	}
 	return room;
+}
+
+uint64_t
+flash_room(const struct flash *f, unsigned slot)
+{
+	return f != NULL && flash_has_surplus(f->store, slot) ? flash_free_bytes(f) : 0;
 }
 
 /* Whether a file that can take a value of SIZE bytes is busy, and none is ready for it. A file whose

@@ -21,6 +21,7 @@ server_stats_libstats_a_SOURCES = \
 	server/stats/stats_pubsub.c \
 	server/stats/stats_users.c server/stats/tbl/stats_users.h \
 	server/stats/stats_walk.c \
+	server/stats/writable.c server/stats/writable.h \
 	server/stats/tbl/stats_general.h \
 	server/stats/tbl/stats_items.h \
 	server/stats/tbl/stats_flash.h \

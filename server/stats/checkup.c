@@ -18,6 +18,7 @@
 #include "server/settings/flash_pools.h"
 #include "server/settings/settings.h"
 #include "server/stats/stats.h"
+#include "server/stats/writable.h"
 #include "server/tls/tls.h"
 #include "slab/headroom/free_space.h"
 #include "slab/headroom/memory_ceiling.h"
@@ -173,6 +174,7 @@ examine_pools(struct exam *e, const struct server *server)
 		e->own->observed |= cause_if(PROBLEM_FLASH_STRANDED,
 		    store_stubs_in(server->store, slot) > 0 &&
 			!flash_pool_is_eligible(&s.pool, s.eviction));
+		e->own->refusing_pools += pool->may_refuse;
 		e->own->pools_without_journal +=
 		    server->journal != NULL && s.pool.journal == QUOTA_OFF;
 		if (server->settings->durable) {
@@ -181,6 +183,7 @@ examine_pools(struct exam *e, const struct server *server)
 		}
 	}
 	e->own->writable_bytes = MIN(writable, space.bytes);
+	writable_examine(e->own, server, space.bytes);
 	e->own->full_pools = buffer_bytes(&e->full_pools);
 }
 
@@ -355,6 +358,27 @@ persistence_of(const struct settings *s)
 	return s->sync == JOURNAL_SYNC_ALWAYS ? PERSISTENCE_SYNC_ALWAYS : PERSISTENCE_SYNC_SECOND;
 }
 
+static void
+tell_room(const struct node_facts *own, const struct server *server, struct stats_sink *sink)
+{
+	const struct stats_label *label = NULL;
+
+	STAT(writable_bytes, GAUGE, "bytes", own->writable_bytes,
+	    "item memory that is left before the node evicts or refuses writes");
+	if (own->memory_fits_bytes > 0)
+		STAT(memory_fits_bytes, GAUGE, "bytes", own->memory_fits_bytes,
+		    "largest memory limit that fits the machine or container");
+	if (own->refusing_pools > 0)
+		STAT(refusing_pools, GAUGE, "number", own->refusing_pools,
+		    "pools that can refuse writes when they are full");
+	if (server->flash == NULL)
+		return;
+	STAT(writable_flash_bytes, GAUGE, "bytes", own->writable_flash_bytes,
+	    "size of the values that can still move to flash");
+	STAT(stored_flash_bytes, GAUGE, "bytes", own->stored_flash_bytes,
+	    "size of the values that are on flash");
+}
+
 void
 checkup_tell(struct worker *w, struct stats_sink *sink)
 {
@@ -364,8 +388,7 @@ checkup_tell(struct worker *w, struct stats_sink *sink)
 
 	if (!exam_init(&e, w))
 		return;
-	STAT(writable_bytes, GAUGE, "bytes", e.own->writable_bytes,
-	    "item memory that is left before the node evicts or refuses writes");
+	tell_room(e.own, w->server, sink);
 	STAT_TEXT(problems, TEXT, "", causes_write(e.causes, text),
 	    "causes of the node's problems, separated by commas, or none");
 	STAT_TEXT(persistence, TEXT, "",

@@ -118,6 +118,8 @@ Test(problems, advice_has_no_command_that_would_be_refused)
 	cr_expect(advises(PROBLEM_PRIMARY_DOWN, "ringctl failover '[::1]:2'"));
 }
 
+#define ALL(line) "a:" line ";b:" line ";c:" line ";"
+
 Test(problems, the_fullest_holder_limits_the_capacity)
 {
 	struct capacity c;
@@ -132,10 +134,49 @@ Test(problems, the_fullest_holder_limits_the_capacity)
 	cr_expect_eq(c.writable, 50);
 }
 
-#define ALL(line) "a:" line ";b:" line ";c:" line ";"
-#define VOTING    ALL("voters 3") ALL("voters_heard 3")
-#define SECOND    VOTING ALL("persistence sync_second")
-#define ALWAYS    VOTING ALL("persistence sync_always")
+#define EMPTY ALL("limit_maxbytes 9000") ALL("problems none") ALL("writable_bytes 9000")
+
+Test(problems, durable_nodes_leave_room_for_a_failover)
+{
+	struct capacity c;
+
+	given(THREE, false, EMPTY);
+	cr_assert(capacity_of(facts, &c));
+	cr_expect(c.writable > 12000 && c.for_failover == 0);
+	given(THREE, true, EMPTY);
+	cr_assert(capacity_of(facts, &c));
+	cr_expect(c.writable >= 8999 && c.writable <= 9000 && c.for_failover > 3000);
+	given(THREE ",d=h:4", true, EMPTY "d:limit_maxbytes 9000");
+	cr_assert(capacity_of(facts, &c));
+	cr_expect_float_eq((double)c.writable / (double)(c.writable + c.for_failover), 0.75, 0.01);
+}
+
+Test(problems, the_capacity_can_be_unknown)
+{
+	static const struct {
+		const char *lines;
+		enum capacity_doubt doubt;
+	} rows[] = {
+	    {EMPTY, CAPACITY_KNOWN},
+	    {EMPTY "a:problems no_quorum", CAPACITY_KNOWN},
+	    {EMPTY ALL("problems no_quorum"), CAPACITY_NO_QUORUM},
+	    {EMPTY "c:limit_maxbytes 0", CAPACITY_SILENT_PRIMARY},
+	    {EMPTY "b:problems recovering", CAPACITY_RECOVERING},
+	    {EMPTY "b:flash_state ok", CAPACITY_OLD_FLASH},
+	    {EMPTY "b:flash_state ok;b:persistence none", CAPACITY_KNOWN},
+	};
+	struct capacity c;
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		given(THREE, false, rows[i].lines);
+		cr_assert(capacity_of(facts, &c));
+		cr_expect_eq(c.doubt, rows[i].doubt, "row %zu", i);
+	}
+}
+
+#define VOTING ALL("voters 3") ALL("voters_heard 3")
+#define SECOND VOTING ALL("persistence sync_second")
+#define ALWAYS VOTING ALL("persistence sync_always")
 
 static void
 expect_loss(const char *lines, const char *part)

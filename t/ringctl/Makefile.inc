@@ -6,6 +6,7 @@ SCRIPT_TESTS += \
 	t/ringctl/users.py \
 	t/ringctl/databases.py \
 	t/ringctl/by_hand.py \
+	t/ringctl/capacity.py \
 	t/ringctl/memory.py \
 	t/ringctl/impact.py \
 	t/ringctl/import_faults.py \
