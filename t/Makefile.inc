@@ -150,7 +150,8 @@ FAULT_PATTERNS = t/forward/% t/items/% t/keeper/% t/link/% t/membership/% t/path
 	t/clients/pool_settings.py t/clients/smart_clients.py t/io/idle_timeout.py t/warm/faults.py t/warm/migration.py \
 	t/memory/ceiling_cluster.py t/consistency/cached_copies.py t/command/pool_policy.py t/pools/cluster.py t/journal/losses.py \
 	t/bench/slot_%.py t/region/faults.py t/region/restart.py t/resp/busy.py t/resp/largest.py t/resp/long_scripts.py t/ringctl/test_completion.py \
-	t/flash/cluster.py t/flash/faults.py t/flash/restarts.py t/flash/slow_disk.py
+	t/flash/cluster.py t/flash/faults.py t/flash/restarts.py t/flash/slow_disk.py \
+	t/http/page_states.py t/ringctl/capacity.py
 ALWAYS_SANITIZED = t/forward/forward.py t/forward/graceful.py t/link/tls.py t/upgrade/memory_file.py
 FAULT_TESTS = $(filter-out $(ALWAYS_SANITIZED),$(filter $(FAULT_PATTERNS),$(SCRIPT_TESTS)))
 

@@ -43,7 +43,8 @@ class LastHour(unittest.TestCase):
             self.assertEqual((points["writes"][1], points["items"], points["lag_us"]), (None, [50, 50], [None, None]))
 
             # A survey that is under way can miss a command, and see the next.
-            for command in (b"flush_all", b"pools set carts prefix=secret: max=4m", b"slow_threshold 777", b"pools set carts prefix=hidden: ttl=60"):
+            for command in (b"flush_all", b"pools set carts prefix=secret: max=4m", b"slow_threshold 777", b"cache_memlimit 128",
+                            b"pools set carts prefix=hidden: ttl=60 max=8m"):
                 count = len(events(server))
                 self.assertEqual(c.ask(command + b"\r\n"), b"OK\r\n")
                 self.step(server, c)
@@ -51,7 +52,8 @@ class LastHour(unittest.TestCase):
                     self.step(server, c)
             self.assertEqual([(kind, detail) for kind, _, detail in events(server)],
                              [("start", ""), ("reset", ""), ("flush", ""), ("pool", "carts added"), ("setting", "slow-threshold: 10000 -> 777"),
-                              ("pool", "carts ttl: 0 -> 60"), ("pool", "carts prefix")])
+                              ("setting", "memory-limit: 64 -> 128"), ("pool", "carts prefix"), ("pool", "carts ttl: 0 -> 60"),
+                              ("pool", "carts max_bytes: 4194304 -> 8388608")])
 
     def test_records_unasked(self):
         with testlib.Server(*OPTIONS) as server, server.connect() as c:

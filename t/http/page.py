@@ -182,9 +182,12 @@ def check_persistence(page):
             testlib.Server("--http=127.0.0.1:0", "--data-dir=" + directory, user="root") as server:
         page.open("http://127.0.0.1:%d/#nodes" % web.http_port(server))
         page.wait_for("return document.querySelector('#journals').innerText.startsWith('ok')")
-        assert page.text("#backup").startswith("No backup") and page.rows("#journals")[0][3].endswith("B")
+        assert page.rows("#journals")[0][3].endswith("B")
+        page.visit("overview")
+        page.wait_text("#last-backup", "none recorded since the server started")
         assert testlib.run("-s", "127.0.0.1:%d" % server.port, "backup", directory + "/backup", program=testlib.ringctl_path())[0] == 0
-        page.wait_for("return document.querySelector('#backup').innerText.startsWith('Last backup')")
+        page.wait_for("return document.querySelector('#last-backup').innerText.startsWith('20')")
+        page.visit("nodes")
         page.run(DISGUISE, "now.stats.journal_state = 'full';" + with_problem("journal_behind", "The journal is behind"))
         page.wait_headline("The journal is behind")
         page.keep("persistence")

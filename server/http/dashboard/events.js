@@ -18,7 +18,7 @@ function flushedPart(event) {
 /* By kind: its topic, its tone, its sentence, and optionally a remark. */
 const EVENTS = {
 	start: ["nodes", "", e => who(e) + " started", () => "Its history begins here."],
-	down: ["nodes", "bad", e => who(e) + " went down", () => "It stopped responding to this node."],
+	down: ["nodes", "late", e => who(e) + " went down", () => "It stopped responding to this node."],
 	up: ["nodes", "good", e => who(e) + " is up"],
 	restart: ["nodes", "late", e => who(e) + " restarted"],
 	failover: ["nodes", "late", e => who(e) + " failed over", () => "Replicas serve its keys."],

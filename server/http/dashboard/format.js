@@ -24,8 +24,11 @@ const date = ms => new Date(ms).toLocaleString("sv");
 const clock = ms => date(ms).slice(11);
 const plural = (n, word) => n + " " + word + (n === 1 ? "" : "s");
 const sum = (list, value) => list.reduce((all, one) => all + (value(one) || 0), 0);
+/* The same, but unknown if no entry has a value. */
+const knownSum = (list, value) => list.some(one => Number.isFinite(value(one))) ? sum(list, value) : NaN;
 
 function age(seconds) {
+	if (!Number.isFinite(seconds)) return NONE;
 	for (const [unit, size] of [["days", 86400], ["h", 3600], ["min", 60]])
 		if (seconds >= 2 * size) return Math.floor(seconds / size) + GAP + unit;
 	return Math.floor(seconds) + GAP + "s";

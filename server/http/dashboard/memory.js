@@ -8,25 +8,30 @@ const chosenPrefix = () => viewName() === "memory" ? parameter("prefix") : "";
 const sample = source(() => "v1/memory" + (chosenPrefix() && "?prefix=" + chosenPrefix()), 15000);
 const prefixLink = prefix => "#memory" + (prefix && "?prefix=" + prefix);
 
+function noKeys(body) {
+	if (body.not_asked.length) return "The nodes that answered are the primaries of no " + (body.prefix ? "such " : "") + "keys.";
+	return body.prefix ? "No keys have this prefix." : "There are no keys.";
+}
+
 function makePart() {
 	const part = html("div");
 	part.append(html("dt"), html("dd"));
-	part.lastChild.append(html("span"), html("small"));
+	part.lastChild.append(html("span"));
 	return part;
 }
 
 /* The parts add up to the limit. They come from the current statistics, like the tile in Overview; only the pages come from the sample. */
 function showUsage(now) {
-	const used = total(now, "bytes"), limit = total(now, "limit_maxbytes"), replicas = total(now, "copy_bytes");
+	const used = stored(now, "bytes"), limit = total(now, "limit_maxbytes"), replicas = stored(now, "copy_bytes");
 	const pages = sample.body && !sample.body.not_asked.length ? Math.max(sample.body.memory_used, used) : undefined;
 	const parts = [[now.cluster ? "Primaries" : "Items", "primaries", used - replicas], ["Replicas", "replicas", now.cluster ? replicas : undefined],
 		["Allocated, unused", "spare", pages - used], ["Not allocated", "free", Math.max(limit - pages, 0)]].filter(([, , size]) => Number.isFinite(size));
-	fill($("parts"), [["Memory used by items", "", used, stillWritable(now.capacity?.writable_bytes)], ...parts], makePart, (part, [title, kind, size, beside]) => {
+	fill($("parts"), [["Memory used by items", "", used], ...parts], makePart, (part, [title, kind, size]) => {
 		part.className = kind;
 		put(part.firstChild, title);
-		put(part.lastChild.firstChild, bytes(size));
-		put(part.lastChild.lastChild, beside || "");
+		put(part.lastChild.firstChild, Number.isFinite(size) ? bytes(size) : "unknown");
 	});
+	put($("room"), "Capacity: " + capacityOf(now));
 	fill($("stack"), parts, () => html("i"), (bar, [, kind, size]) => {
 		bar.className = kind;
 		bar.style.width = 100 * size / limit + "%";
@@ -58,7 +63,7 @@ function showPrefixes(body) {
 	if (rest.length) rows.push({...shareOf({items: sum(rest, row => row.items), bytes: sum(rest, row => row.bytes)}, rest.length + " more", body), kind: "rest"});
 	showPath(chosenPrefix(), body?.prefix_text);
 	listShares($("prefixes"), rows);
-	put($("prefixes-note"), absence(sample, SAMPLING) || (!body.items ? chosenPrefix() ? "No keys have this prefix." : "There are no keys." : body.names ? "" : NO_NAMES));
+	put($("prefixes-note"), absence(sample, SAMPLING) || (!body.items ? noKeys(body) : body.names ? "" : NO_NAMES));
 }
 
 function showFacets(body) {
@@ -96,7 +101,8 @@ function showSizes(now) {
 
 function showMemory(now) {
 	const body = sample.body;
-	put($("sampled"), !body ? "" : number(body.items) + (body.items === 1 ? " key" : " keys") + (body.prefix && " with this prefix") + (body.exact ? ", all counted" : ", estimated from a sample of " + number(body.sampled)));
+	const isComplete = Number.isFinite(stored(now, "own_items"));
+	put($("sampled"), !body ? "" : !isComplete ? "The number of keys is unknown" : number(body.items) + (body.items === 1 ? " key" : " keys") + (body.prefix && " with this prefix") + (body.exact ? ", all counted" : ", estimated from a sample of " + number(body.sampled)));
 	put($("memory-note"), omissions(body));
 	put($("here"), now.cluster ? "on " + shorten(now.cluster.self || "this node", 24) : "");
 	showUsage(now);

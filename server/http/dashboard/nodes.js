@@ -8,7 +8,7 @@ const COLUMNS = [
 	["Req/s", node => number(requests(node.rates))],
 	["Hit ratio", node => percent(hitRatio(node.rates))],
 	["Forwarded", node => percent(node.stats && node.stats.client_forwards_10s / node.stats.client_requests_10s)],
-	["Lag", node => node.stats ? lag(node.stats.lag_us) : NONE],
+	["Lag", node => isIsolated(answers.at(-1)) ? NONE : lag(node.stats?.lag_us)],
 	["Memory"],
 	["Items", node => number(node.stats && node.stats.own_items)],
 	["Replicas", node => number(node.stats && node.stats.copy_items)],
@@ -17,9 +17,15 @@ const COLUMNS = [
 ];
 let showsAll = false;
 
-const roleOf = node => node.role === "primary" && node.replica_share > 0 ? "primary and replica" : node.role || "standalone";
+/* The server reports the role in the topology, also for a node that cannot play it. */
+function roleOf(node) {
+	if (!node.stats) return "";
+	if (node.owns === false && !node.witness) return "drained";
+	return node.role === "primary" && node.replica_share > 0 ? "primary and replica" : node.role || "standalone";
+}
 
 function dutyOf(node) {
+	if (roleOf(node) === "drained") return "The primary of no key until it fails back";
 	if (node.role === "witness") return "Votes, and stores no keys";
 	if (node.role === "spare") return "Stores no keys until it takes the place of a failed node";
 	return node.role ? "Primary of " + percent(node.share) + " of the keys, and replica of " + percent(node.replica_share) : null;
@@ -51,12 +57,10 @@ function showNode(row, node, i) {
 	COLUMNS.forEach(([, write], column) => write && put(row.children[column], write(node)));
 }
 
-const isDown = node => node.causes.some(cause => CAUSE_WORDS[cause] === "down");
-
 function showNodes(nodes) {
 	fill($("titles"), COLUMNS, () => html("th", {role: "columnheader"}), (th, [title]) => put(th, title));
 	fill($("rows"), nodes, makeRow, showNode);
-	put($("count"), nodes.filter(node => !isDown(node)).length + " of " + nodes.length + " up");
+	put($("count"), nodes.filter(node => node.stats).length + " of " + nodes.length + " up");
 	$("all").hidden = nodes.length <= ROWS;
 	put($("all"), showsAll ? "Show fewer nodes" : "Show all " + nodes.length + " nodes");
 }
@@ -66,15 +70,12 @@ $("all").addEventListener("click", () => {
 	showNodes(answers.at(-1).nodes);
 });
 
-/* Hidden unless a node has a journal, or there has been a backup. Nodes in trouble come first. */
+/* Hidden unless a node has a journal. Nodes in trouble come first. */
 function showPersistence(now) {
 	const nodes = now.nodes.filter(node => node.stats && node.stats.journal_state).sort((a, b) => isLagging(b) - isLagging(a));
-	const backup = now.stats.last_backup_timestamp;
-	$("persistence").hidden = !nodes.length && !backup;
-	$("journals").parentElement.hidden = !nodes.length;
+	$("persistence").hidden = !nodes.length;
 	tabulate($("journals"), nodes.slice(0, ROWS).map(({name, stats: s}) =>
 		[s.journal_state, name, age(s.journal_behind_seconds), bytes(s.journal_bytes)]));
-	put($("backup"), backup ? "Last backup: " + date(backup * 1000) + ", " + age(Math.max(now.time - backup, 0)) + " ago." : "No backup since the last restart.");
 }
 
 /* Hidden unless a node has a flash file. Nodes in trouble come first. */

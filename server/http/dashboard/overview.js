@@ -2,26 +2,29 @@
 
 const SPANS_MIN = [1, 2, 5, 10, 15, 30, 60];  // a young server gets the shortest time axis that has all its points
 
-const peak = (now, name) => Math.max(...now.nodes.map(node => node.stats?.[name] ?? 0));
+/* Not finite if no node reports NAME. */
+const peak = (now, name) => Math.max(...now.nodes.map(node => node.stats?.[name] ?? -Infinity));
+
+/* A node that reaches no other has no lag to measure. */
+const isIsolated = now => now.nodes.length > 1 && now.nodes.filter(node => node.stats).length < 2;
 
 /* Returns the state NOW in the form of a point. A standalone server has its p99 only in the history. */
 function pointOf(now, last) {
-	return {...now.rates, bytes: total(now, "bytes"), writable_bytes: now.capacity?.writable_bytes, items: total(now, "own_items"),
-		replicas: now.cluster ? total(now, "copy_items") : undefined, connections: total(now, "curr_connections"), max_connections: total(now, "max_connections"),
-		p99_ns: now.cluster ? peak(now, "latency_p99_10s") || NaN : last?.p99_ns, lag_us: peak(now, "lag_us")};
+	return {...now.rates, bytes: stored(now, "bytes"), items: stored(now, "own_items"),
+		replicas: now.cluster ? stored(now, "copy_items") : undefined, connections: total(now, "curr_connections"), max_connections: total(now, "max_connections"),
+		p99_ns: now.cluster ? peak(now, "latency_p99_10s") || NaN : last?.p99_ns, lag_us: isIsolated(now) ? NaN : peak(now, "lag_us")};
 }
 
 const remark = (value, text) => Number.isFinite(value) ? text : "";
-const stillWritable = size => remark(size, bytes(size) + " still writable");
 
 /* A figure has a title, its value OF a point and how to WRITE that. Optional: a remark BESIDE it, a SECOND curve, a fixed END of the axis, and where ONLY.
- * With IS_FAILURE, a curve that leaves zero is red. */
+ * With IS_FAILURE, a curve that leaves zero is red. With IS_STORED, a current value that is missing is called unknown. */
 const FIGURES = [
 	{title: "Requests per second", of: requests, second: p => p.writes, write: number, beside: p => remark(p.writes, number(p.writes) + " writes")},
 	{title: "Hit ratio", of: hitRatio, write: percent, end: 1, beside: p => remark(p.misses, number(p.misses) + " misses per second")},
 	{title: "p99 latency", of: p => p.p99_ns, write: duration, beside: (p, now) => now.cluster ? remark(p.p99_ns, "on the slowest node") : ""},
-	{title: "Memory used by items", of: p => p.bytes, write: bytes, beside: p => [p.replicas > 0 && "with replicas", stillWritable(p.writable_bytes)].filter(Boolean).join("; ")},
-	{title: "Items", of: p => p.items, write: number, beside: p => remark(p.replicas, "and " + number(p.replicas) + " replicas")},
+	{title: "Memory used by items", of: p => p.bytes, write: bytes, isStored: true, beside: p => p.replicas > 0 && "with replicas"},
+	{title: "Items", of: p => p.items, write: number, isStored: true, beside: p => remark(p.replicas, "and " + number(p.replicas) + " replicas")},
 	{title: "Errors per second", of: p => p.errors, write: perSecond, isFailure: true, beside: p => remark(p.errors, "including refused writes")},
 	{title: "Refused writes per second", of: p => p.refused_writes, write: perSecond, isFailure: true},
 	{title: "Evictions per second", of: p => p.evictions, write: perSecond},
@@ -87,11 +90,31 @@ function showFigure(box, figure, point, chosen, now) {
 	const range = values.length ? "from " + figure.write(Math.min(...values)) + " to " + figure.write(Math.max(...values)) : "no data";
 	put(title, figure.title);
 	if (figure.isFailure) box.className = values.some(one => one > 0) ? "failures occurred" : "failures";
-	put(value.firstChild, figure.write(figure.of(point)));
+	put(value.firstChild, figure.isStored && !chosen && !isPartial(now) && Number.isNaN(figure.of(point)) ? "unknown" : figure.write(figure.of(point)));
 	put(value.lastChild, chosen && !Number.isFinite(figure.of(point)) ? "no data" : figure.beside?.(point, now) || "");
 	value.lastChild.className = figure.second && Number.isFinite(figure.second(point)) ? "legend" : "";
 	set(chart, {"aria-label": figure.title + " in the last " + age(period.to - period.from) + ": " + range + ". The arrow keys read single values."});
 	drawChart(chart, figure, period, chosen);
+}
+
+/* After a failover, the other nodes have all requests. Until then, a part is not counted. */
+function uncounted(now) {
+	const missing = now.nodes.filter(node => node.share > 0 && !node.stats);
+	return missing.length ? "The rates and connections do not include " + subject(missing, ".", ".") : "";
+}
+
+/* "a: primary; b, c: replica", or counts if there are many nodes. */
+function rolesOf(now) {
+	const roles = [...collect(now.nodes, node => node.stats ? roleOf(node) : node.word)];
+	return roles.map(([role, nodes]) => (nodes.length > 5 ? plural(nodes.length, "node") : nodes.map(node => shorten(node.name, 24)).join(", ")) + ": " + role).join("; ");
+}
+
+/* The lines of `ringctl status` about the whole cluster. */
+function showSummary(now) {
+	put($("roles"), now.cluster ? rolesOf(now) : "");
+	put($("capacity"), capacityOf(now));
+	put($("loss"), now.loss?.text.replace(/^A/, "a") ?? "unknown");
+	put($("last-backup"), lastBackup(now));
 }
 
 function showOverview(now) {
@@ -102,7 +125,8 @@ function showOverview(now) {
 	const point = chosen || (isPartial(now) ? last || {} : pointOf(now, last));
 	markCurrent($("ranges"), "#overview" + (minutes < 60 ? "?minutes=" + minutes : ""));
 	put($("readout"), chosen ? readout(chosen) : legend());
-	put($("history-note"), past.error ? "The last hour: " + absence(past) : blindSpots(now));
+	put($("history-note"), past.error ? "The last hour: " + absence(past) : blindSpots(now) || uncounted(now));
+	showSummary(now);
 	fill($("figures"), FIGURES.filter(figure => figure.only !== (now.cluster ? "standalone" : "cluster")), makeFigure,
 		(box, figure) => showFigure(box, figure, point, chosen, now));
 	showRegions(now);

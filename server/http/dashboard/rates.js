@@ -25,8 +25,11 @@ const hitRatio = rates => rates && rates.hits / (rates.hits + rates.misses);
 
 function totalRates(now) {
 	const known = now.nodes.filter(node => node.rates);
-	return known.length ? Object.fromEntries(Object.keys(known[0].rates).map(name => [name, sum(known, node => node.rates[name])])) : undefined;
+	return known.length ? Object.fromEntries(Object.keys(known[0].rates).map(name => [name, knownSum(known, node => node.rates[name])])) : undefined;
 }
 
-const total = (now, name) => sum(now.nodes, node => node.stats && node.stats[name]);
+const total = (now, name) => knownSum(now.nodes, node => node.stats?.[name]);
+
+/* The same for what is stored. The items of a primary that has not answered are not gone, so their sum is unknown. */
+const stored = (now, name) => now.nodes.some(node => node.share > 0 && !node.stats) ? NaN : total(now, name);
 

@@ -10,7 +10,7 @@ const SHOWN_ELSEWHERE = /^(certificate_|few_connections|journal_|flash_|durabili
 
 const downSince = new Map();  // by name, in milliseconds; 0: before the page was opened
 
-const conditionOf = problem => problem.severity === "failing" || problem.cause === "node_down" ? "bad" : "late";
+const conditionOf = problem => problem.severity === "failing" ? "bad" : "late";
 
 /* Gives each node its condition, and a word for it. */
 function judge(now) {
@@ -20,8 +20,8 @@ function judge(now) {
 		node.causes = problems.map(problem => problem.cause);
 		node.expiry = node.stats?.ssl_cert_ends > 0 ? node.stats.ssl_cert_ends - now.time : NaN;
 		node.crowded = node.causes.includes("few_connections") || node.causes.includes("connection_limit");
-		node.condition = worst ? conditionOf(worst) : "";
-		node.word = worst ? CAUSE_WORDS[worst.cause] || worst.cause.replaceAll("_", " ") : node.witness ? "witness" : "up";
+		node.condition = worst ? conditionOf(worst) : node.stats ? "" : "late";
+		node.word = worst ? CAUSE_WORDS[worst.cause] || worst.cause.replaceAll("_", " ") : !node.stats ? "no answer" : node.witness ? "witness" : "up";
 		if (node.state !== "unreachable") downSince.delete(node.name);
 		else if (!downSince.has(node.name)) downSince.set(node.name, answers.length > 1 ? now.time * 1000 : 0);
 	}
@@ -47,7 +47,17 @@ function lastFailover(now) {
 /* What happens when a node is lost. */
 function outlook(now) {
 	if (now.cluster.durable) return "Automatic failover and durability are on.";
-	return ownStats(now).voters > 0 ? "Automatic failover is on." : "Automatic failover is off; ringctl status shows why.";
+	return now.nodes.some(node => node.stats?.voters > 0) ? "Automatic failover is on." : "Automatic failover is off; ringctl status shows why.";
+}
+
+const capacityOf = now => now.capacity?.text ?? "unknown (no node with keys has answered)";
+
+/* Nodes forget it when they restart, and older releases do not report it. */
+function lastBackup(now) {
+	const at = Math.max(peak(now, "last_backup_timestamp"), now.stats.last_backup_timestamp ?? 0);
+	if (at > 0) return date(at * 1000) + ", " + age(Math.max(now.time - at, 0)) + " ago";
+	if (!Number.isFinite(peak(now, "last_backup_timestamp"))) return "unknown";
+	return "none recorded since the " + (now.cluster ? "nodes" : "server") + " started, " + age(peak(now, "uptime")) + " ago";
 }
 
 const isLagging = node => node.causes.some(cause => /^(disk|journal)_/.test(cause));
@@ -65,10 +75,28 @@ function problemState(now) {
 	return [conditionOf(first), first.summary, notes];
 }
 
-/* Returns the condition of the cluster, a headline, and what else there is to know. */
+/* A node that is not known to be down, but whose statistics did not come in time. */
+function silenceWarning(now) {
+	const silent = now.nodes.filter(node => node.word === "no answer");
+	return silent.length ? ["late", subject(silent, " has", " have") + " not answered", ["The totals are incomplete. If this lasts, check the load and the network."]] : undefined;
+}
+
+/* The first line of `ringctl status`. */
+function verdictOf(now, condition) {
+	const up = now.nodes.filter(node => node.stats).length, count = now.nodes.length;
+	const effect = {bad: "Failing: some requests fail or wait", late: "Warning: requests succeed"}[condition];
+	if (!now.problems.length || !effect) return "";
+	return effect + (up < count ? "; " + up + " of " + count + " nodes " + (up === 1 ? "is" : "are") + " up" : "");
+}
+
+/* Returns the condition of the cluster, a headline, what else there is to know, and with problems the verdict. */
 function stateOf(now) {
-	const s = ownStats(now), warnings = [now.problems.length && problemState(now), regionWarning(now)].filter(Boolean);
-	if (warnings.length) return warnings.find(([condition]) => condition === "bad") || warnings[0];
+	const s = ownStats(now), warnings = [now.problems.length && problemState(now), regionWarning(now), silenceWarning(now)].filter(Boolean);
+	const worst = warnings.find(([condition]) => condition === "bad") || warnings[0];
+	if (worst) {
+		const [condition, headline, notes] = worst, others = warnings.filter(one => one !== worst).map(([, text]) => "Also: " + text + ".");
+		return [condition, headline, [...notes, ...others], worst === warnings[0] ? verdictOf(now, condition) : ""];
+	}
 	if (!now.cluster) return ["good", "The server is up", ["Uptime " + age(s.uptime) + ".", ...certificateNote(s.ssl_cert_ends)]];
 	if (now.cluster.job.state === "runs") return ["info", "Membership change in progress", ["Job " + now.cluster.job.id + " is running. Run ringctl jobs for details."]];
 	return ["good", "The cluster is healthy", [plural(now.nodes.length, "node") + (now.nodes.length === 1 ? " is up. " : " are up. ") + outlook(now), ...lastFailover(now)]];
@@ -76,7 +104,8 @@ function stateOf(now) {
 
 const ICON = {good: "%230b6b43", info: "%230b62a4", late: "%23d08a00", bad: "%23c8141f"};
 
-function showState(condition, headline, notes) {
+function showState(condition, headline, notes, verdict = "") {
+	put($("verdict"), verdict);
 	$("state").className = condition;
 	set($("icon"), {href: "data:image/svg+xml,<svg xmlns='http://www.w3.org/2000/svg'><circle cx='50%' cy='50%' r='50%' fill='" + ICON[condition] + "'/></svg>"});
 	fill($("notes"), notes, () => html("li"), put);

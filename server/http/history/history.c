@@ -260,6 +260,7 @@ add_node(struct history *h, const struct member *old, const struct history_node 
 static void
 add_survey(struct history *h, const struct history_survey *survey)
 {
+	bool lacks_primary = false;
 	unsigned down = 0;
 
 	for (unsigned s = 0; s < HISTORY_SERIES; s++)
@@ -268,6 +269,12 @@ add_survey(struct history *h, const struct history_survey *survey)
 	for (unsigned i = 0; i < survey->count; i++) {
 		add_node(h, roster_find(h->members, survey->nodes[i].id), &survey->nodes[i]);
 		down += !survey->nodes[i].is_up;
+		lacks_primary |= !survey->nodes[i].is_up && survey->nodes[i].is_primary;
+	}
+	if (lacks_primary) {
+		h->open.values[HISTORY_own_items] = NAN;
+		h->open.values[HISTORY_bytes] = NAN;
+		h->open.values[HISTORY_lag_us] = NAN;
 	}
 	h->open.nodes = survey->count;
 	h->open.nodes_down = MIN(MAX(h->open.nodes_down, down), survey->count);

@@ -52,7 +52,7 @@ struct history_node {
 	char name[TOPOLOGY_NAME_MAX + 1]; /* empty for a standalone server */
 	uint64_t id;
 	uint32_t weight;
-	bool is_self, is_up, is_eligible;
+	bool is_self, is_up, is_eligible, is_primary;
 	uint32_t reported; /* a bit for each of STATS that has a value; older releases lack some */
 	uint64_t stats[HISTORY_STATS];
 };

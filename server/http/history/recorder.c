@@ -44,7 +44,7 @@ struct recorder {
 	int64_t asked_ms; /* when the last question was sent */
 
 	/* This node's statistics. The two take turns; BEFORE is NULL until one has been filled. */
-	struct figures readings[2], *before;
+	struct pool_reading readings[2], *before;
 };
 
 static bool
@@ -59,20 +59,20 @@ steady_now(const struct server *server)
 	return (int64_t)clock_ms(server->clock);
 }
 
-static struct figures *
+static struct pool_reading *
 next_reading(struct recorder *r)
 {
-	struct figures *f = &r->readings[r->before == &r->readings[0]];
+	struct pool_reading *next = &r->readings[r->before == &r->readings[0]];
 
-	figures_clear(f);
-	return f;
+	figures_clear(&next->figures);
+	return next;
 }
 
 /* Passes the finished survey on, and compares the pools. */
 static void
 conclude(struct recorder *r)
 {
-	struct figures *now = next_reading(r);
+	struct pool_reading *now = next_reading(r);
 	const char *self = "";
 
 	history_observe(r->history, &r->survey);
@@ -121,7 +121,7 @@ survey_self(struct recorder *r)
 {
 	static const char *const general[] = {""};
 	struct history_node *self = &r->survey.nodes[0];
-	struct figures *f = next_reading(r);
+	struct figures *f = &next_reading(r)->figures;
 	const struct loss lost = losses_total();
 
 	if (!figures_gather(f, r->server, general, 1))
@@ -158,6 +158,8 @@ read_node(struct history_node *node, const struct topology *t, unsigned index, s
 
 	*node = (struct history_node){
 	    .id = member->id, .weight = member->weight, .is_eligible = member->eligible};
+	node->is_primary = topology_is_single(t) ? topology_slot_primary(t, 0) == index
+						 : member->eligible && !member->witness;
 	memcpy(node->name, name.ptr, name.len < TOPOLOGY_NAME_MAX ? name.len : TOPOLOGY_NAME_MAX);
 	for (struct slice rest = *text;
 	     stat_lines_next(&rest, &line) && stat_line_is_of_node(&line, name); *text = rest) {
@@ -290,8 +292,8 @@ recorder_new(struct event_base *base, struct server *server)
 		return NULL;
 	r->base = base;
 	r->server = server;
-	is_ready = figures_init(&r->readings[0]);
-	is_ready &= figures_init(&r->readings[1]);
+	is_ready = figures_init(&r->readings[0].figures);
+	is_ready &= figures_init(&r->readings[1].figures);
 	r->history = history_new();
 	r->timer = event_new(base, -1, EV_PERSIST, on_second, r);
 	if (!is_ready || r->history == NULL || r->timer == NULL ||
@@ -312,8 +314,8 @@ recorder_free(struct recorder **recorder)
 	if (r->timer != NULL)
 		event_free(r->timer);
 	history_free(&r->history);
-	figures_fini(&r->readings[0]);
-	figures_fini(&r->readings[1]);
+	figures_fini(&r->readings[0].figures);
+	figures_fini(&r->readings[1].figures);
 	free(r);
 	*recorder = NULL;
 }

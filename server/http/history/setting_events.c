@@ -5,18 +5,49 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "server/core/load_gate.h"
+#include "server/core/server.h"
 #include "server/stats/setting_changes.h"
 
 /* The settings among the statistics of a pool. */
-static const char *const pool_settings[] = {"prefix", "eviction", "ttl", "jitter", "compress",
-    "journal", "flash", "min_bytes", "max_bytes"};
+static const struct pool_setting {
+	const char *statistic;
+	enum quota_setting setting;
+} pool_settings[] = {
+    {"prefix", QUOTA_SETTING_PREFIX},
+    {"eviction", QUOTA_SETTING_EVICTION},
+    {"ttl", QUOTA_SETTING_TTL},
+    {"jitter", QUOTA_SETTING_JITTER},
+    {"compress", QUOTA_SETTING_COMPRESS},
+    {"journal", QUOTA_SETTING_JOURNAL},
+    {"min_bytes", QUOTA_SETTING_MIN},
+    {"max_bytes", QUOTA_SETTING_MAX},
+    {"flash", QUOTA_SETTING_FLASH},
+};
 
 bool
-setting_events_gather(struct figures *f, struct server *server)
+setting_events_gather(struct pool_reading *r, struct server *server)
 {
 	static const char *const groups[] = {"pools"};
+	uint64_t installations;
 
-	return figures_gather(f, server, groups, sizeof(groups) / sizeof(groups[0]));
+	if (load_gate_is_closed(server))
+		return false;
+	installations = quota_slots(server->store, r->configured);
+	return figures_gather(&r->figures, server, groups, sizeof(groups) / sizeof(groups[0])) &&
+	    quota_slots(server->store, r->configured) == installations;
+}
+
+/* Writes SETTING of the pool NAME as it is configured; it is empty if it is unset. */
+static struct slice
+configured_value(const struct pool_reading *r, struct slice name, enum quota_setting setting,
+    char text[QUOTA_VALUE_SIZE])
+{
+	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++)
+		if (slice_is(name, r->configured[slot].name))
+			return slice_of(
+			    text, quota_setting_print(&r->configured[slot], setting, text));
+	return SLICE_LITERAL("");
 }
 
 static const struct sample *
@@ -57,18 +88,23 @@ note_value(struct history *h, const char *node, struct slice pool, const char *n
 }
 
 static void
-compare(struct history *h, const char *node, const struct figures *before,
-    const struct figures *now, const struct family *family)
+compare(struct history *h, const char *node, const struct pool_reading *before,
+    const struct pool_reading *now, const struct pool_setting *which)
 {
-	const struct family *old = figures_find(before, family->group, family->figure.name);
+	const struct figures *then = &before->figures, *f = &now->figures;
+	const struct family *old = figures_find(then, "pools", which->statistic);
+	char from[QUOTA_VALUE_SIZE], to[QUOTA_VALUE_SIZE];
 
-	for (const struct sample *s = first_sample(now, family); s != NULL;
-	     s = sample_at(now, s->next)) {
-		const struct sample *was = find_sample(before, old, figures_label(now, s));
+	for (const struct sample *s = first_sample(f, figures_find(f, "pools", which->statistic));
+	     s != NULL; s = sample_at(f, s->next)) {
+		const struct slice pool = figures_label(f, s);
+		const struct sample *was = find_sample(then, old, pool);
 
-		if (was != NULL)
-			note_value(h, node, figures_label(now, s), family->figure.name,
-			    figures_value(before, was), figures_value(now, s));
+		if (was != NULL &&
+		    !slice_equal(configured_value(before, pool, which->setting, from),
+			configured_value(now, pool, which->setting, to)))
+			note_value(h, node, pool, which->statistic, figures_value(then, was),
+			    figures_value(f, s));
 	}
 }
 
@@ -91,25 +127,13 @@ note_extra_pools(struct history *h, const char *node, const struct figures *a,
 	}
 }
 
-static bool
-is_setting(const struct family *family)
-{
-	for (size_t i = 0; i < sizeof(pool_settings) / sizeof(pool_settings[0]); i++)
-		if (strcmp(family->figure.name, pool_settings[i]) == 0)
-			return true;
-	return false;
-}
-
 void
-setting_events_note(
-    struct history *h, const char *node, const struct figures *before, const struct figures *now)
+setting_events_note(struct history *h, const char *node, const struct pool_reading *before,
+    const struct pool_reading *now)
 {
-	const struct family *families = now->families.data;
-
-	ASSERT(!before->incomplete && !now->incomplete);
-	note_extra_pools(h, node, before, now, "removed");
-	note_extra_pools(h, node, now, before, "added");
-	for (uint32_t i = 0; i < now->families.count; i++)
-		if (is_setting(&families[i]))
-			compare(h, node, before, now, &families[i]);
+	ASSERT(!before->figures.incomplete && !now->figures.incomplete);
+	note_extra_pools(h, node, &before->figures, &now->figures, "removed");
+	note_extra_pools(h, node, &now->figures, &before->figures, "added");
+	for (size_t i = 0; i < sizeof(pool_settings) / sizeof(pool_settings[0]); i++)
+		compare(h, node, before, now, &pool_settings[i]);
 }

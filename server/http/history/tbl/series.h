@@ -7,6 +7,8 @@
  *	FAULTS the same, but without a gap if a node comes or goes: that is when requests fail
  *	SUM    the sum at the end of the interval
  *	PEAK   the highest value of any node in the interval
+ *
+ * Items, bytes and the lag are unknown while a primary is down.
  */
 SERIES(hits,         get_hits,         RATE)
 SERIES(misses,       get_misses,       RATE)
