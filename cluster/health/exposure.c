@@ -77,7 +77,8 @@ weakest_of(const struct facts *f)
 	return w;
 }
 
-/* Whether some keys have fewer than two complete copies at present. */
+/* Whether some keys have fewer than two complete copies at present. A drained node is not promoted, so
+ * its copies do not count. */
 static bool
 lacks_replicas(const struct facts *f)
 {
@@ -89,7 +90,7 @@ lacks_replicas(const struct facts *f)
 
 	for (unsigned i = 0; i < f->count; i++)
 		is_complete[i] = !facts_is_down(f, i) && !(facts_causes_at(f, i) & behind) &&
-		    (topology_node(t, i)->eligible || !topology_is_durable(t));
+		    topology_node(t, i)->eligible;
 	while (arcs_next(&arcs)) {
 		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 		const unsigned n = topology_copies(t, (uint32_t)arcs.begin, holders);

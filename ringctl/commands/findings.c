@@ -27,18 +27,17 @@ static const struct kind {
 	const char *name;   /* labels the finding if no problem explains the trouble */
 	uint64_t causes;    /* problems of the same node that explain it */
 	bool is_news;       /* it says more than those problems do */
-	const char *remedy; /* NULL: that of the cause NAME, or the trouble's own */
+	const char *remedy; /* NULL: that of the cause NAME, or the trouble has its own */
 } kinds[] = {
     {"node_down", DOWN, false, "Restart it, or restore the network to it"},
-    {"partitioned", DOWN | OF(REJECTED), true,
+    {"partitioned", DOWN | OF(REJECTED) | OF(LINK_DOWN) | OF(RELAYED), true,
 	"Check that all nodes have the same secret and that its peer port is open; the logs have details"},
     {"topology_differs", DOWN | OF(REJECTED), true,
 	"If that lasts, give all nodes the same --peers and cluster options; the logs have details"},
     {"not_responding", 0, true, "Check its client port, and the login and TLS options of ringctl"},
     {"catching_up", OF(CATCHING_UP) | OF(STARTING) | OF(RECOVERING) | INCOMPLETE, false, NULL},
     {"lagging", OF(CATCHING_UP), true, "If that lasts, check the node's load and its network"},
-    {"no_room", OF(REPLICA_INCOMPLETE), true,
-	"Raise the limit, or delete the items that exceed it"},
+    {"no_room", OF(REPLICA_INCOMPLETE), true, NULL},
     {"not_ready", 0, false, "The node's log has details"},
     {"link_relayed", OF(RELAYED), false, NULL},
     {"journal_behind", OF(DISK_FULL) | OF(DISK_FAILING) | OF(DISK_SLOW) | OF(JOURNAL_BEHIND), false,
@@ -79,13 +78,13 @@ cause_named(const char *name)
 	return causes_read(slice_of_string(name)) & ~OF(UNKNOWN);
 }
 
-/* NULL if NAME is no cause, or its remedy depends on the cluster. */
-static const char *
-fixed_advice(const char *name)
+/* NULL if NAME is no cause. */
+static const struct cause_row *
+row_named(const char *name)
 {
 	const uint64_t cause = cause_named(name);
 
-	return cause != 0 ? cause_row((enum cause)__builtin_ctzll(cause))->advice : NULL;
+	return cause != 0 ? cause_row((enum cause)__builtin_ctzll(cause)) : NULL;
 }
 
 static bool
@@ -146,20 +145,33 @@ add_remedy(json_t *finding, const char *text)
 		(void)json_array_append_new(remedies, json_of(slice_of_string(sentence)));
 }
 
-/* Returns the "reason" of a trouble or advice, or "" if the headline of FINDING has it already. */
-static const char *
-new_reason(json_t *finding, json_t *one)
+/* A problem's detail is the effect of its cause, and then in parentheses what its first node reports.
+ * Returns that report, which may be empty. */
+static struct slice
+report_in(json_t *finding)
 {
-	const char *reason = text_or_empty(one, "reason");
+	const struct cause_row *row = row_named(string_in(finding, "cause"));
+	struct slice rest = slice_of_string(text_or_empty(finding, "detail"));
 
-	return strstr(text_or_empty(finding, "detail"), reason) == NULL ? reason : "";
+	if (row == NULL || !slice_take_prefix(&rest, row->effect) ||
+	    !slice_take_prefix(&rest, " ("))
+		return SLICE_LITERAL("");
+	return slice_of(rest.ptr, rest.len - strlen(")"));
+}
+
+static bool
+repeats_report(json_t *finding, const char *text)
+{
+	const struct slice report = report_in(finding);
+
+	return report.len > 0 && memmem(text, strlen(text), report.ptr, report.len) != NULL;
 }
 
 /* Adds what the headline of FINDING does not say about TROUBLE. */
 static void
 add_evidence(json_t *finding, json_t *trouble, bool is_verbose)
 {
-	const char *node = string_in(trouble, "node"), *reason = new_reason(finding, trouble);
+	const char *node = string_in(trouble, "node"), *reason = text_or_empty(trouble, "reason");
 	char course[256], text[1024];
 
 	if (is_verbose || kind_of(trouble)->is_news) {
@@ -167,6 +179,8 @@ add_evidence(json_t *finding, json_t *trouble, bool is_verbose)
 		add_line(finding, node, text);
 		return;
 	}
+	if (repeats_report(finding, reason))
+		reason = "";
 	health_tell_course(trouble, course, sizeof(course));
 	if (reason[0] == '\0' && course[0] == '\0')
 		return;
@@ -180,26 +194,34 @@ static json_t *
 add_unexplained(json_t *findings, json_t *trouble, const char *label)
 {
 	json_t *finding = find_by(findings, "cause", slice_of_string(label));
-	const char *node = string_in(trouble, "node"), *advice = fixed_advice(label);
+	const struct cause_row *row = row_named(label);
+	const struct cause_row *health = row_named(text_or_empty(trouble, "health"));
+	const char *node = string_in(trouble, "node"), *advice = kind_of(trouble)->remedy;
 	char text[1024];
 
 	health_tell(trouble, text, sizeof(text));
+	if (row != NULL && row->advice != NULL)
+		advice = row->advice;
 	if (finding != NULL) {
 		add_line(finding, node, text);
 		(void)json_array_append_new(json_object_get(finding, "nodes"), json_string(node));
-		return finding;
+	} else {
+		finding = add_finding(findings,
+		    json_pack("{s:s, s:s, s:[s], s:o, s:s?}", "cause", label, "severity", "warning",
+			"nodes", node, "summary", json_of(slice_of_string(text)), "advice",
+			advice));
 	}
-	return add_finding(findings,
-	    json_pack("{s:s, s:s, s:[s], s:o, s:s?}", "cause", label, "severity", "warning",
-		"nodes", node, "summary", json_of(slice_of_string(text)), "advice",
-		advice != NULL ? advice : kind_of(trouble)->remedy));
+	/* The node that was asked may not reach this node, and so not know that its clients fail. */
+	if (health != NULL && health->severity == SEVERITY_FAILING)
+		(void)json_object_set_new(finding, "severity", json_string("failing"));
+	return finding;
 }
 
 static void
 take_trouble(json_t *findings, json_t *trouble, bool is_verbose)
 {
 	const struct kind *kind = kind_of(trouble);
-	const char *health = text_or_empty(trouble, "health");
+	const char *health = text_or_empty(trouble, "health"), *remedy;
 	uint64_t causes = kind->causes | cause_named(health);
 	json_t *finding;
 
@@ -210,10 +232,11 @@ take_trouble(json_t *findings, json_t *trouble, bool is_verbose)
 	if (finding != NULL && json_object_get(finding, "detail") != NULL)
 		add_evidence(finding, trouble, is_verbose);
 	else
-		finding = add_unexplained(findings, trouble, kind->name);
-	if (kind->is_news)
-		add_remedy(
-		    finding, kind->remedy != NULL ? kind->remedy : string_in(trouble, "advice"));
+		finding = add_unexplained(
+		    findings, trouble, row_named(health) != NULL ? health : kind->name);
+	remedy = kind->remedy != NULL ? kind->remedy : text_in(trouble, "advice");
+	if (kind->is_news && remedy != NULL)
+		add_remedy(finding, remedy);
 }
 
 /* Returns false if ADVICE belongs to no finding. */
@@ -243,8 +266,8 @@ static void
 add_own_remedy(json_t *finding, bool is_outage)
 {
 	const char *advice = text_or_empty(finding, "advice");
-	const bool is_fixed = fixed_advice(string_in(finding, "cause")) != NULL ||
-	    cause_named(string_in(finding, "cause")) == 0;
+	const struct cause_row *row = row_named(string_in(finding, "cause"));
+	const bool is_fixed = row == NULL || row->advice != NULL;
 
 	if (advice[0] == '\0')
 		return;
@@ -257,6 +280,19 @@ add_own_remedy(json_t *finding, bool is_outage)
 	else
 		(void)json_array_append(
 		    json_object_get(finding, "remedies"), json_object_get(finding, "advice"));
+}
+
+/* Removes the report from the detail if a line about the first node has it too. */
+static void
+shorten_detail(json_t *finding)
+{
+	const char *node = json_string_value(json_array_get(json_object_get(finding, "nodes"), 0));
+	json_t *lines = json_object_get(json_object_get(finding, "lines"), node);
+
+	for (size_t i = 0; i < json_array_size(lines); i++)
+		if (repeats_report(finding, json_string_value(json_array_get(lines, i))))
+			(void)json_object_set_new(finding, "detail",
+			    json_string(row_named(string_in(finding, "cause"))->effect));
 }
 
 static const char *
@@ -293,6 +329,7 @@ status_add_findings(json_t *status, const struct options *o, json_t *advice)
 	json_array_foreach(findings, i, one)
 	{
 		add_own_remedy(one, is_outage);
+		shorten_detail(one);
 	}
 	(void)json_object_set_new(status, "verdict", json_string(verdict_of(findings)));
 	if (!o->json)

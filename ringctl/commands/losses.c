@@ -140,7 +140,7 @@ print_stale_rdb(json_t *files)
 
 	json_array_foreach(files, i, one)
 	{
-		(void)printf("%swarning: %s has a stale RDB file, written %s ago: %s\n",
+		(void)printf("%sNote: %s has a stale RDB file, written %s ago: %s\n",
 		    i == 0 ? "\n" : "", string_in(one, "node"), age_of(one, age),
 		    string_in(one, "path"));
 	}

@@ -67,7 +67,7 @@ print_failover_notices(json_t *votes)
 		    string_in(votes, "why_not"));
 	if (json_object_get(votes, "majority_zone") != NULL)
 		(void)printf(
-		    "\nWarning: zone %s has a majority of the voters. If it fails, all writes stop.\n"
+		    "\nNote: zone %s has a majority of the voters. If it fails, all writes stop.\n"
 		    "Keep nodes running in at least three zones; a --witness is enough for the third.\n",
 		    string_in(votes, "majority_zone"));
 }
@@ -89,11 +89,11 @@ print_small_nodes(json_t *names)
 
 	if (json_array_size(names) == 0)
 		return;
-	(void)printf("\nWarning: node%s ", is_one ? "" : "s");
+	(void)printf("\nNote: node%s ", is_one ? "" : "s");
 	config_print_names(names);
 	(void)printf(" %s too little memory, and evict%s before the other nodes do.\n"
-		     "Raise -m there, or move keys away with `ringctl nodes weight`.\n",
-	    is_one ? "has" : "have", is_one ? "s" : "");
+		     "Raise %s -m, or move keys away with `ringctl nodes weight`.\n",
+	    is_one ? "has" : "have", is_one ? "s" : "", is_one ? "its" : "their");
 }
 
 static void
@@ -279,7 +279,8 @@ print_risk(json_t *status)
 	char text[512];
 
 	if (loss == NULL)
-		loss = "unknown; it requires all nodes with items to run release 0.6.0 or later";
+		loss =
+		    "unknown while a node runs a release before 0.6.0, or no node with items is up";
 	(void)snprintf(text, sizeof(text), "risk: %c%s", tolower((unsigned char)loss[0]), loss + 1);
 	paragraph_write_indented(stdout, text, 0, 2, terminal_width(PAGE_WIDTH));
 }

@@ -222,6 +222,8 @@ Test(problems, a_failure_loses_what_the_weakest_node_can_lose)
 		given(THREE, rows[i].durable, rows[i].lines);
 		expect_loss(rows[i].lines, rows[i].part);
 	}
+	given(THREE "~", false, SECOND);
+	expect_loss("a drained node", "now have no replica");
 	given(THREE "!", true, ALWAYS "c:persistence none");
 	expect_loss("a witness", "loses no acknowledged write");
 }

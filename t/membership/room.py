@@ -23,7 +23,7 @@ SMALL_ITEMS = ["-I", "64k"]
 
 def ringctl(cluster, *arguments, status, says):
     done = run_ringctl(*arguments, at=cluster.nodes[0].port, secret=cluster.secret, status=status)
-    assert says in done.output, done
+    assert says in done.output and (arguments[0] != "status" or done.output.count(says) == 1), done
 
 
 def wait_refusal(cluster, node, why):

@@ -97,6 +97,7 @@ class Tools(unittest.TestCase):
         status = json.loads(ctl(follower, "status", "--check", "--json", status=NOT_READY))
         self.assertEqual([(one["pool"], one["source"]) for one in status["troubles"]], [("sess", "east")])
         self.assertIn("cannot copy from region east (down)", ctl(follower, "regions", "copy", "sess", status=1))
+        self.assertRegex(ctl(follower, "status"), r"\Awarning: .*\n\nregion_behind \(warning\): .* behind region east in pool sess")
         ctl(follower, *re.search(r"ringctl (pools set sess .*)", ctl(follower, "status"))[1].split())
         ctl(follower, "status", "--check")
 

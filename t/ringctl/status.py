@@ -14,7 +14,7 @@ import voting  # noqa: E402
 from resp import Error, Resp  # noqa: E402
 from ringctl_runner import run_ringctl  # noqa: E402
 
-DOWN, FAILING = 4, 9
+DOWN, LISTS, FAILING = 4, 5, 9
 QUEUE = ["-t", "1", "--durable", "--placement=single", "--journal-retain=24h"]  # as ringctl init queue writes it
 
 
@@ -106,6 +106,18 @@ def many_nodes_share_one_problem():
         assert (text.count("Connection refused"), verbose.count("Connection refused")) == (3, 5), verbose
 
 
+def a_fault_that_only_ringctl_sees():
+    """The nodes have one epoch, but different lists."""
+    with testlib.Cluster(2, ["-t", "1"]) as cluster:
+        first, last = cluster.nodes
+        last.kill()
+        last.options = [option + ",n2=127.0.0.1:1" if option.startswith("--peers=") else option for option in last.options]
+        last.start()
+        text = run_ringctl("status", "--check", at=first.port, status=LISTS).stdout
+        assert text.startswith("failing: ") and text.count("n1 has a different topology") == 1, text
+        assert_order(text, "n1 has a different topology", "the same --peers", "\nnode ")
+
+
 def a_standalone_server():
     with testlib.ringcached(["-t", "1", "-m", "16", "-M"]) as server, Resp(server.port) as r:
         text = run_ringctl("status", "--check", "--writes", at=server.port).stdout
@@ -125,4 +137,4 @@ def version_keeps_its_abbreviations():
 
 if __name__ == "__main__":
     voting.run([a_queue_fails_step_by_step, early_replies_are_named, many_nodes_share_one_problem, a_standalone_server,
-                version_keeps_its_abbreviations], __doc__)
+                a_fault_that_only_ringctl_sees, version_keeps_its_abbreviations], __doc__)
