@@ -14,6 +14,7 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import passwords  # noqa: E402
 import redis_nodes  # noqa: E402
+import restartable  # noqa: E402
 import testlib  # noqa: E402
 import voting  # noqa: E402
 from redis_nodes import RedisNodes  # noqa: E402
@@ -229,6 +230,8 @@ def addresses_are_announced():
         wait_last(address, "master")
         testlib.wait_for(lambda: len({repr(ask(own.cluster, "CLUSTER", "SLOTS")) for own in cluster.redis_ports}) == 1, "one map")
 
+        # After a slow start, a node drains itself until it has its items.
+        testlib.wait_for(lambda: not any(map(restartable.drained, cluster.nodes)), "the failback")
         voting.stop(last, first)
         voting.start(first)
         wait_last(address, "master,fail?")
