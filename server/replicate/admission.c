@@ -14,8 +14,9 @@
 #define LAG_US      1000000u
 #define HELD_LAG_US 250000u
 
-/* The lag of one worker stops the others too, for so long after its tick. */
-#define SHARED_US 100000u
+/* The lag of one worker stops the others too, until it ends. If that worker stalls and cannot report
+ * the end, they go on after so long. */
+#define SHARED_US 1000000u
 
 /* A replica that blocks writes for so long is reported. Its stand-in would need a resync too. */
 #define BLOCKS_US        1000000u
@@ -49,7 +50,19 @@ is_behind(const struct replicate_worker *w, unsigned node, uint64_t now)
 {
 	return awaits_resync(w->outgoing[node]) ||
 	    is_late(w, w->outgoing[node]->counts.lag_since, now) ||
-	    now < load_relaxed(&w->outgoing[node]->peer->late_at) + SHARED_US;
+	    now < load_relaxed(&w->outgoing[node]->peer->late_until);
+}
+
+/* If another worker still lags when this one withdraws its report, its next tick repeats that. */
+static void
+share_lag(struct replica_session *session, uint64_t now)
+{
+	const uint64_t since = session->counts.lag_since;
+	const bool reports = since != 0 && now > since + LAG_US;
+
+	if (reports || session->reports_lag)
+		store_relaxed(&session->peer->late_until, reports ? now + SHARED_US : 0);
+	session->reports_lag = reports;
 }
 
 /* Writes that wait for a copy are acknowledged, so they are no part of the lag. */
@@ -214,9 +227,8 @@ admission_tick(struct replicate_worker *w)
 			continue;
 		}
 		followers++;
-		if (session != NULL && session->counts.lag_since != 0 &&
-		    now > session->counts.lag_since + LAG_US)
-			store_relaxed(&session->peer->late_at, now);
+		if (session != NULL)
+			share_lag(w->outgoing[i], now);
 		a->owed_since[i] = is_owed ? begun(&a->owed_since[i], now) : 0;
 		if (!is_behind(w, i, now)) {
 			a->blocks_since[i] = 0;

@@ -170,10 +170,9 @@ struct replicate_peer {
 	/* Atomic; ROUND_WORKER writes it: what ANTI_ENTROPY_WANTED was when the last round began. */
 	uint64_t anti_entropy_begun;
 
-	uint64_t
-	    late_at; /* atomic: when some worker last found it too far behind; see admission.c */
-	uint64_t copy_due;  /* atomic: when it should have stored the large values sent to it */
-	uint64_t shortfall; /* atomic; see shortfall.c */
+	uint64_t late_until; /* atomic: some worker finds it too far behind; see admission.c */
+	uint64_t copy_due;   /* atomic: when it should have stored the large values sent to it */
+	uint64_t shortfall;  /* atomic; see shortfall.c */
 	uint64_t long_copy_until; /* the same */
 
 	struct partial_peer partial;
@@ -247,6 +246,7 @@ struct replica_session {
 	bool replays;       /* the stream is before REPLAY_END, and counted in the peer's REPLAYS */
 	bool may_owe_ack;   /* the last frame had DATA_UNHURRIED */
 	bool unfit;         /* the peer's last ACK had ACK_UNFIT */
+	bool reports_lag;   /* see share_lag in admission.c */
 	bool is_level;      /* see level.h */
 	bool is_before_0_4; /* the peer on the last link knows no RECORD_PATCH */
 	bool is_before_0_5; /* nor RECORD_MOVE */

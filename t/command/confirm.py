@@ -172,8 +172,11 @@ def writes_wait_at_the_bound():
         with disks[1].hanging(), disks[2].hanging(), Resp(cluster.nodes[0].port) as reader:
             assert reader.call("SET", keys[6], 1) == "OK"
             time.sleep(1.3)
-            for c, commands in requests:
-                c.socket.sendall(b"".join(encode(*words) for words in commands))
+            # After a stall, a worker can get to its clients before the one with the lag has its tick.
+            with cluster.nodes[0].standing_still():
+                for c, commands in requests:
+                    c.socket.sendall(b"".join(encode(*words) for words in commands))
+                time.sleep(0.12)
             is_held = is_silent(*(c for c, _ in requests))
             assert (reply := reader.call("GET", keys[6])) == b"1", reply
             assert is_held, "a write has not waited"
