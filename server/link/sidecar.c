@@ -362,6 +362,19 @@ links_visit_sidecars(struct worker *w, void (*visit)(struct link *l))
 }
 
 bool
+links_have_paused(struct worker *w, uint64_t pauses)
+{
+	struct link *l;
+
+	ASSERT(worker_is_own(w));
+	LIST_FOREACH(l, &w->cluster->links->incoming, entry)
+		if (l->role == HANDSHAKE_SIDECAR && link_up(l) && link_is_first(l) &&
+		    link_version(l) >= FRAME_VERSION_0_6 && l->attachment.pause_confirmed < pauses)
+			return false;
+	return true;
+}
+
+bool
 link_is_first(const struct link *l)
 {
 	return l->their_worker == 0;

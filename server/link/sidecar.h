@@ -38,6 +38,10 @@ enum sidecar_message {
 	/* From a sidecar, since FRAME_VERSION_0_5. */
 	SIDECAR_HIGH_DATABASE, /* a client has named one */
 	SIDECAR_COMMAND,       /* of the next survey: dialect, then the original name */
+
+	/* From a sidecar, since FRAME_VERSION_0_6. The id is that of a SIDECAR_STATUS: the sidecar
+	 * follows its pause, and has no earlier write under way. */
+	SIDECAR_PAUSED,
 };
 
 /* If has_quorum is 1 in a SIDECAR_STATUS, these bits are added. Release 0.3.0 ignores them. */
@@ -56,6 +60,7 @@ struct sidecar_status {
 	uint64_t is_manual;     /* the cluster has no automatic failover */
 	uint64_t setting_changes;
 	uint64_t pools_serial, pools_period;
+	uint64_t pauses; /* how many the node has begun; it is the frame's id */
 };
 
 /* What the higher modules keep for such a link. Zero at first. */
@@ -65,6 +70,10 @@ struct attachment {
 	uint32_t secret_drops;        /* of the node when the link began */
 	uint64_t dismissed_at;        /* as link_now */
 	uint16_t op, db;              /* from SIDECAR_COMMAND, until its survey */
+
+	/* server/resp/admin: values of status.pauses */
+	uint64_t pause_noticed;   /* at a sidecar */
+	uint64_t pause_confirmed; /* by SIDECAR_PAUSED */
 
 	/* server/users */
 	bool follows_users;              /* the sidecar has --cluster-users */
@@ -116,6 +125,10 @@ link_handler link_on_users, link_on_actor;
 
 /* Calls VISIT for each link of W that is up and comes from a sidecar. */
 void links_visit_sidecars(struct worker *w, void (*visit)(struct link *l));
+
+/* Whether each sidecar that gets its status from W has confirmed the pause with the number PAUSES.
+ * Those before FRAME_VERSION_0_6 cannot, and do not count. */
+bool links_have_paused(struct worker *w, uint64_t pauses);
 
 /* Whether the other end of the incoming link L is the first worker of its process. */
 bool link_is_first(const struct link *l);

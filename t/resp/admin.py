@@ -4,9 +4,11 @@
 import contextlib
 import os
 import re
+import select
 import socket
 import sys
 import tempfile
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import modes  # noqa: E402
@@ -201,6 +203,22 @@ def pause_of_all_commands(cluster):
     assert connect(cluster.nodes[2], version=3).call("CLIENT", "UNPAUSE") == "OK" and client.read() == "PONG"
 
 
+def expect_wait_for_sidecar(cluster, sidecar, admin, client):
+    """The OK comes early only if this test has stalled until the nodes gave the sidecar up."""
+    with sidecar.standing_still():
+        client.send("SET", "k", "racing")
+        begun = time.monotonic()
+        admin.send("CLIENT", "PAUSE", FOREVER, "WRITE")
+        if select.select([admin.socket], [], [], 0.3)[0]:
+            assert time.monotonic() - begun >= 5 or {node.stats("sidecar")["attached"] for node in cluster.nodes} == {"0"}
+    assert admin.read() == "OK"
+    at_the_pause = admin.call("GET", "k")
+    client.send("SET", "k", "late")
+    wait_held(sidecar, 1)
+    assert admin.call("GET", "k") == at_the_pause and admin.call("CLIENT", "UNPAUSE") == "OK"
+    assert [client.read(), client.read()] == ["OK", "OK"]
+
+
 def sidecars_follow(cluster):
     sidecar, admin = sidecar_of(cluster), connect(cluster.nodes[0])
     client = connect(sidecar)
@@ -214,6 +232,7 @@ def sidecars_follow(cluster):
     assert admin.call("GET", "k") == b"old" and connect(sidecar).call("CLIENT", "UNPAUSE") == "OK" and client.read() == "OK"
     assert admin.pipeline([["CLIENT", "PAUSE", FOREVER], ["CLIENT", "UNPAUSE"], ["CLIENT", "PAUSE", FOREVER, "WRITE"]]) == ["OK"] * 3
     assert client.call("GET", "k") == b"new" and admin.call("CLIENT", "UNPAUSE") == "OK"
+    expect_wait_for_sidecar(cluster, sidecar, admin, client)
 
 
 # ---------------------------------------------------------------- SAVE and CLIENT

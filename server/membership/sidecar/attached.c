@@ -70,6 +70,7 @@ report_status(struct link *l)
 {
 	struct worker *w = link_worker(l);
 	const struct quota_rules *rules = quota_rules(w->store);
+	const uint64_t pauses = admin_pauses(w); /* first, so that admin_status has seen them all */
 	const struct sidecar_status now = {.epoch = topology_epoch(w->cluster->topology),
 	    .digest = topology_digest(w->cluster->topology),
 	    .has_quorum =
@@ -77,7 +78,8 @@ report_status(struct link *l)
 	    .is_manual = !votes_may_rule(w->cluster->cluster) && !unavailable_is_error(w),
 	    .setting_changes = shared_setting_changes(w->server),
 	    .pools_serial = rules != NULL ? rules->serial : 0,
-	    .pools_period = rules != NULL ? link_now(w) / POOLS_PERIOD_MS : 0};
+	    .pools_period = rules != NULL ? link_now(w) / POOLS_PERIOD_MS : 0,
+	    .pauses = pauses};
 	uint64_t words[3 + SHARED_TUNABLE] = {
 	    htole64(now.digest), htole64(now.has_quorum), htole64(now.is_manual)};
 	char body[sizeof(words) + QUOTA_TABLE_TEXT_SIZE];
@@ -90,7 +92,7 @@ report_status(struct link *l)
 	memcpy(body, words, len);
 	if (rules != NULL)
 		len += print_prefixes(&rules->table, body + len);
-	if (link_write(l, FRAME_SIDECAR, SIDECAR_STATUS, 0, slice_of(body, len)))
+	if (link_write(l, FRAME_SIDECAR, SIDECAR_STATUS, pauses, slice_of(body, len)))
 		link_attachment(l)->status = now;
 }
 

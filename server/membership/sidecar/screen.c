@@ -265,6 +265,10 @@ screen_message(struct link *l, const struct frame *frame)
 		return high_databases_on_use(l, frame);
 	if (frame->flags == SIDECAR_COMMAND)
 		return on_command(l, frame->body);
+	if (frame->flags == SIDECAR_PAUSED) {
+		link_attachment(l)->pause_confirmed = frame->id;
+		return true;
+	}
 	if (frame->flags == SIDECAR_AS)
 		return link_on_actor(l, frame);
 	return frame->flags <= SIDECAR_FEED_END && agent_on_frame(l, frame);

@@ -41,6 +41,7 @@ on_status(struct link *l, const struct frame *frame)
 	uint64_t value;
 
 	status->epoch = frame->epoch;
+	status->pauses = frame->id;
 	if (!slice_take_u64(&body, &status->digest) ||
 	    !slice_take_u64(&body, &status->has_quorum) ||
 	    !slice_take_u64(&body, &status->is_manual))
@@ -72,6 +73,7 @@ void
 uplinks_down(struct link *l)
 {
 	link_attachment(l)->status = (struct sidecar_status){0};
+	link_attachment(l)->pause_noticed = link_attachment(l)->pause_confirmed = 0;
 	feeds_link_down(l);
 }
 
@@ -115,6 +117,9 @@ follow_nodes(struct worker *w)
 	store_relaxed(&w->cluster->cluster->sidecars.reachable, reachable);
 	store_relaxed(&w->cluster->cluster->sidecars.agreeing, agreeing);
 	admin_follow(w, orders);
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (link_to(w, i) != NULL && link_answers(link_to(w, i)))
+			admin_confirm_pause(link_to(w, i));
 }
 
 void

@@ -63,6 +63,12 @@ bool resp_is_paused(struct conn *c, struct command *cmd, bool pauses_all);
 /* W was woken. */
 void pause_drain(struct worker *w);
 
+/* Begins a wait for the writes under way, after a change of the pause. */
+void pause_begin_drain(struct worker *w);
+
+/* Whether the last such wait is over, on all workers and on the node's sidecars. */
+bool pause_has_drained(struct worker *w);
+
 /* cluster_hooks.pending_writes. */
 enum pending_writes pause_pending_writes(struct worker *w);
 
@@ -74,13 +80,19 @@ void pause_link_up(struct link *l);
 /* What this node's sidecars have to do: bits of enum sidecar_order. */
 uint64_t admin_status(struct worker *w);
 
+/* The number that sidecars confirm; see sidecar_status.pauses. */
+uint64_t admin_pauses(struct worker *w);
+
 /* In each tick of a sidecar's first worker, with those bits of all nodes that answer. */
 void admin_follow(struct worker *w, uint64_t status);
+
+/* After that, for the link to each of those nodes. */
+void admin_confirm_pause(struct link *l);
 
 /* Whether all sidecars of this node run a release that knows those bits. If not, replies. */
 bool admin_suits_sidecars(const struct resp_call *call);
 
-/* The milliseconds that sidecars need to follow such a change; 0 if there are none. */
+/* The milliseconds that sidecars usually need to follow such a change; 0 if there are none. */
 unsigned admin_sidecar_delay(const struct worker *w);
 
 /* Records a sidecar's QUESTION of pause_topic for the dashboards, if it changes the pause. */

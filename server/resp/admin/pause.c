@@ -4,7 +4,8 @@
  *	answer     [8: 1 if writes from before the pause may still be under way]
  *
  * CLIENT PAUSE replies when every worker of every node has *drained*: it has seen the pause, and then
- * a moment in which none of its clients had a write under way.
+ * a moment in which none of its clients had a write under way. Each sidecar does the same, and
+ * confirms that to the nodes.
  */
 #include "server/exec/pause.h"
 
@@ -17,6 +18,7 @@
 #include "server/forward/order.h"
 #include "server/forward/request.h"
 #include "server/link/cluster.h"
+#include "server/link/sidecar.h"
 #include "server/resp/admin/admin.h"
 #include "server/resp/admin/tools.h"
 #include "server/resp/impl.h"
@@ -162,6 +164,8 @@ pause_drain(struct worker *w)
 	ASSERT(w->id < ADMIN_WORKERS_MAX);
 	if (likely(pauses == 0) || !pause_is_likely(w) || admin->drained[w->id] == pauses)
 		return;
+	if (w->cluster != NULL && !links_have_paused(w, pauses))
+		return;
 	TAILQ_FOREACH(c, &w->conns, all)
 		if (is_writing(c) &&
 		    (c->session == NULL || c->session->id != load_relaxed(&admin->pauser)))
@@ -169,14 +173,25 @@ pause_drain(struct worker *w)
 	store_release(&admin->drained[w->id], pauses);
 }
 
-static bool
-has_drained(struct worker *w)
+void
+pause_begin_drain(struct worker *w)
+{
+	store_relaxed(&admin_of(w)->paused_at, monotonic_ms());
+	(void)__atomic_add_fetch(&admin_of(w)->pauses, 1, __ATOMIC_RELEASE);
+}
+
+bool
+pause_has_drained(struct worker *w)
 {
 	const struct resp_admin *admin = admin_of(w);
-	bool has_all = monotonic_ms() >= load_relaxed(&admin->paused_at) + admin_sidecar_delay(w);
+	bool has_all = true;
 
 	if (pause_state(w->server).mode == PAUSE_NONE)
 		return true;
+	/* Sidecars of earlier releases confirm nothing. */
+	if (w->cluster != NULL && load_relaxed(&w->cluster->cluster->sidecars.links_before_0_6) > 0)
+		has_all =
+		    monotonic_ms() >= load_relaxed(&admin->paused_at) + admin_sidecar_delay(w);
 	pause_drain(w);
 	for (uint32_t i = 0; i < w->server->worker_count; i++) {
 		if (load_acquire(&admin->drained[i]) == load_relaxed(&admin->pauses))
@@ -230,11 +245,10 @@ answer_question(struct worker *w, struct slice question, struct buffer *answer)
 	}
 	if (kind == CHANGE) {
 		pause_change(w->server, state);
-		store_relaxed(&admin_of(w)->paused_at, monotonic_ms());
 		store_relaxed(&admin_of(w)->pauser, client);
-		(void)__atomic_add_fetch(&admin_of(w)->pauses, 1, __ATOMIC_RELEASE);
+		pause_begin_drain(w);
 	}
-	buffer_append_u64(answer, !has_drained(w));
+	buffer_append_u64(answer, !pause_has_drained(w));
 	return true;
 }
 
@@ -327,6 +341,8 @@ change_everywhere(const struct resp_call *call, enum pause_mode mode, uint64_t m
 	struct pause_survey *s =
 	    survey_begin(call->conn, command_reply_to(call->cmd), &ops, sizeof(*s));
 
+	/* A sidecar is asked no question, and must not wait for an EXEC with this command. */
+	store_relaxed(&admin_of(call->conn->worker)->pauser, call->conn->session->id);
 	if (s != NULL)
 		s->change = (struct pause_state){mode, milliseconds, now > last ? now : last + 1};
 }

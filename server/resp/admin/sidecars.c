@@ -1,7 +1,8 @@
 /* server/resp/admin/sidecars.c: CLIENT PAUSE and MONITOR for the clients of sidecars.
  *
  * Nodes cannot ask a sidecar. Instead their status (server/link/sidecar.h) shows whether they are
- * paused or monitored. The sidecar then pauses too, or copies its log into that of its home.
+ * paused or monitored. The sidecar then pauses too, or copies its log into that of its home. It
+ * confirms a pause with SIDECAR_PAUSED.
  *
  *	question   counted lines; none if the sidecar has lost some
  */
@@ -9,6 +10,7 @@
 
 #include "server/exec/pause.h"
 #include "server/link/cluster.h"
+#include "server/link/sidecar.h"
 #include "server/resp/admin/admin.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/admin/monitor_log.h"
@@ -33,6 +35,13 @@ admin_status(struct worker *w)
 	return (mode == PAUSE_WRITE ? SIDECAR_PAUSES_WRITES : 0u) |
 	    (mode == PAUSE_ALL ? SIDECAR_PAUSES_ALL : 0u) |
 	    (monitor_is_on(w) ? SIDECAR_MONITORS : 0u);
+}
+
+/* The load pairs with the addition in pause_begin_drain. */
+uint64_t
+admin_pauses(struct worker *w)
+{
+	return w->server->resp != NULL ? load_acquire(&admin_of(w)->pauses) : 0;
 }
 
 bool
@@ -112,7 +121,8 @@ relay_some(struct worker *w, struct link *home)
 	return has_sent;
 }
 
-/* The nodes' mode replaces the sidecar's, even if that was stricter. */
+/* The nodes' mode replaces the sidecar's, even if that was stricter. While no node with a quorum
+ * answers, the pause runs out after PAUSE_MS. */
 static void
 follow_pause(struct worker *w, uint64_t status)
 {
@@ -120,7 +130,7 @@ follow_pause(struct worker *w, uint64_t status)
 	    : status & SIDECAR_PAUSES_WRITES                     ? PAUSE_WRITE
 								 : PAUSE_NONE;
 
-	if (mode != PAUSE_NONE || pause_is_likely(w))
+	if (mode != PAUSE_NONE || (status != 0 && pause_is_likely(w)))
 		pause_learn(w->server,
 		    (struct pause_state){mode, PAUSE_MS, pause_state(w->server).stamp + 1});
 }
@@ -138,4 +148,20 @@ admin_follow(struct worker *w, uint64_t status)
 	for (unsigned i = 0; (status & SIDECAR_MONITORS) && i < READS_AT_ONCE; i++)
 		if (!relay_some(w, home))
 			break;
+}
+
+void
+admin_confirm_pause(struct link *l)
+{
+	struct attachment *at = link_attachment(l);
+	struct worker *w = link_worker(l);
+
+	if (likely(at->pause_confirmed == at->status.pauses) || w->server->resp == NULL)
+		return;
+	if (at->pause_noticed != at->status.pauses)
+		pause_begin_drain(w);
+	at->pause_noticed = at->status.pauses;
+	if (pause_has_drained(w) &&
+	    link_write(l, FRAME_SIDECAR, SIDECAR_PAUSED, at->pause_noticed, SLICE_LITERAL("")))
+		at->pause_confirmed = at->pause_noticed;
 }
