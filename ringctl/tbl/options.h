@@ -58,7 +58,7 @@ OPTION('f', "force", NULL, SOME,
     "nodes replicas placement failover prepare-stop shutdown upgrade kill-scripts flush-prefix backup restore import export users",
     "skip the safety checks, even if data would be lost")
 OPTION('y', "yes", NULL, SOME, "config pools nodes replicas placement move promote flush-all restore users",
-    "accept the risk of a command that asks first, such as flush-all or a change that evicts items")
+    "accept the risk of a command that asks first, such as flush-all or a lower memory-limit")
 OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
 OPTION('D', "redis-db", "N", SOME, "ring move get flush-all restore import export verify",
     "the Redis database of the keys; for import, the one to store them in")

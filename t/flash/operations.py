@@ -46,7 +46,8 @@ def status_of_a_server(path, chance):
         Model(chance).write(server, keys(TWICE))
         wait_on_disk(server)
         wait_figure(server, "state", "ok")
-        assert re.search(r"\nflash:\n  \S+: ok, [\d.]+ MiB of [\d.]+ MiB used by \d+ items\n", run_ringctl("status", "--check", "--verbose", at=server.port).output)
+        status = run_ringctl("status", "--check", "--verbose", at=server.port).output
+        assert re.search(r"\nflash:\n  \S+: ok, [\d.]+ MiB of [\d.]+ MiB used by \d+ items\n", status)
         assert get(server, "/v1/overview")["flash"]["items"] == figures(server)["items"] > 0
         with failed(disk, server, chance):
             assert "flash_failed (warning)" in run_ringctl("status", "--check", at=server.port, status=NOT_READY).output
