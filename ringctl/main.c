@@ -72,7 +72,7 @@ only_reads(const struct command *command, const struct arguments *a)
 	if (command->run == run_users)
 		return has_word("list check", a->words[0]);
 	return has_word(
-	    "status wait ready jobs ring top latency hotkeys commands memory bigkeys slow misses get help verify ping version completion",
+	    "status wait ready jobs ring top latency hotkeys clients commands memory bigkeys slow misses get help verify ping version completion",
 	    command->name);
 }
 

@@ -403,4 +403,7 @@ typedef void command_print(json_t *result);
 #include "ringctl/tbl/commands.h"
 #undef COMMAND
 
+/* The hot keys without their clients, which take a second to measure. */
+command_run run_hotkeys;
+
 #endif

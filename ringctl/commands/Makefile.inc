@@ -7,6 +7,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/certs.c \
 	ringctl/commands/change.c \
 	ringctl/commands/commands.h \
+	ringctl/commands/client_load.c ringctl/commands/client_load.h \
 	ringctl/commands/clients.c \
 	ringctl/commands/contents.c ringctl/commands/contents.h \
 	ringctl/commands/every_node.c \

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/number.h"
+#include "ringctl/commands/client_load.h"
 #include "ringctl/commands/holders.h"
 #include "ringctl/key_text.h"
 #include "ringctl/ringctl.h"
@@ -117,6 +118,16 @@ run_hotkeys(const struct options *o, const struct arguments *a, enum status *sta
 	    "near_caches", near, "not_asked", answers_forget(&all));
 }
 
+json_t *
+run_hotkeys_and_clients(const struct options *o, const struct arguments *a, enum status *status)
+{
+	json_t *result = run_hotkeys(o, a, status);
+
+	(void)json_object_set_new(
+	    result, "clients_not_asked", key_clients_ask(o, json_object_get(result, "keys")));
+	return result;
+}
+
 static void
 print_hotkey(json_t *one)
 {
@@ -136,10 +147,11 @@ print_hotkey(json_t *one)
 	if (unnamed > 0)
 		(void)printf(" and %lld more", unnamed);
 	(void)putchar('\n');
+	key_clients_print(one);
 }
 
 void
-print_hotkeys(json_t *result)
+print_hotkeys_and_clients(json_t *result)
 {
 	json_t *keys = json_object_get(result, "keys"), *one;
 	size_t i;
@@ -152,6 +164,7 @@ print_hotkeys(json_t *result)
 		(void)printf(
 		    "No hot keys. Only the last two seconds count, so run this under load.\n");
 	json_array_foreach(keys, i, one) print_hotkey(one);
+	key_clients_print_missing(json_object_get(result, "clients_not_asked"));
 	holders_print(json_object_get(result, "near_caches"));
 	answers_print_missing(result);
 }

@@ -175,7 +175,7 @@ conn_free(struct conn **conn)
 static inline bool
 step(struct conn *c, struct slice *input)
 {
-	return c->worker->server->handlers[c->state].input(c, input);
+	return c->worker->handlers[c->state].input(c, input);
 }
 
 static bool
@@ -566,7 +566,7 @@ received_first(struct conn *c, struct slice input)
 		return;
 	}
 	if (likely(c->state == CONN_COMMANDS && !conn_full(c))) {
-		const struct conn_handler *commands = &c->worker->server->handlers[CONN_COMMANDS];
+		const struct conn_handler *commands = &c->worker->handlers[CONN_COMMANDS];
 
 		store_relaxed(&c->in.need, 0u);
 		if (likely(commands->input(c, &input) && input.len == 0 &&

@@ -208,6 +208,8 @@ struct conn {
 	uint8_t lingers;   /* seconds for which it may yet drop input */
 	bool input_ended;  /* the client has stopped sending */
 	bool owes_reply;   /* see conn_owe_reply */
+
+	uint32_t sent; /* core: bytes since the last conn_take_sent */
 };
 
 /* What stands in front of a connection where there are or can be users (worker.users), and of every inner one: see logins.h. */
@@ -269,6 +271,17 @@ static inline bool
 conn_is_held(const struct conn *c)
 {
 	return c->met_lock;
+}
+
+/* Returns the bytes that C has sent since the last call, modulo 4 GiB. */
+static inline uint32_t
+conn_take_sent(struct conn *c)
+{
+	const uint32_t sent = c->sent;
+
+	c->out.has_sent |= sent > 0;
+	c->sent = 0;
+	return sent;
 }
 
 /* Returns the part of C that belongs to the driver: IO_SIZE bytes behind the structure. */

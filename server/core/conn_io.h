@@ -65,7 +65,7 @@ static inline void
 conn_sent(struct conn *c, size_t n)
 {
 	counter_add(c->worker, bytes_written, n);
-	c->out.has_sent = true;
+	c->sent += (uint32_t)n;
 	outq_sent(&c->out, &c->worker->source, n);
 }
 

@@ -61,7 +61,9 @@ idle_check(struct conn *c)
 
 	if (limit == 0 || is_importer(c->from))
 		return false;
-	if (c->out.has_sent)
+	if (c->worker->meter == NULL) /* which takes them itself, each second */
+		(void)conn_take_sent(c);
+	if (c->out.has_sent || c->sent > 0)
 		note_output(c, c->worker->now - c->worker->swept_at);
 	c->out.has_sent = false;
 	if (quiet_seconds(c) <= limit || waits_for_server(c))

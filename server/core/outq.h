@@ -71,7 +71,7 @@ struct outq {
 	bool is_kept;        /* it has what a command has removed, so no limit may drop it */
 	bool is_prompt : 1;  /* another node fetches it without waiting for a client */
 	bool is_dropped : 1; /* its socket is gone: see finish.h */
-	bool has_sent;       /* conn_sent sets it, and the idle check clears it */
+	bool has_sent;       /* conn_take_sent sets it, and the idle check clears it */
 };
 
 void outq_source_init(struct outq_source *src, struct pool *pool, struct store *st);

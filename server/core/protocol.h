@@ -38,7 +38,17 @@ enum get_result { GET_RESULT_NONE, GET_RESULT_HIT, GET_RESULT_MISS };
 typedef void calls_visitor(
     void *context, const char *protocol, const char *command, uint64_t calls, uint64_t usec);
 
+/* KEY is a name in the store, and lives during the call. */
+typedef void request_key_visitor(void *context, struct slice key);
+
+/* What a client has said about itself. NULL: nothing. */
+struct client_names {
+	const char *name, *library, *version;
+};
+
 struct protocol_ops {
+	const char *name; /* in `stats clients` */
+
 	/* Whether WINDOW, the first bytes of a connection, is this protocol. Only RESP is asked. */
 	enum recognition (*recognise)(const struct conn *c, struct slice window);
 
@@ -89,6 +99,15 @@ struct protocol_ops {
 	/* For ACL LOG: appends the line of CLIENT INFO, and returns the name of the last command. May be
 	 * NULL. */
 	const char *(*describe_client)(const struct conn *c, struct buffer *text);
+
+	/* For `stats clients`; all may be NULL. INSPECT shows VISIT the keys of the request that WINDOW
+	 * begins with, and returns its length, or 0 if it is not valid. It changes nothing, and is
+	 * needed only if PARSE does. NAMES_OF needs a session. MAY_LIST_CLIENTS tells whether USER has
+	 * PERMISSIONS for the protocol's own list of clients. */
+	size_t (*inspect)(
+	    const struct conn *c, struct slice window, request_key_visitor *visit, void *context);
+	struct client_names (*names_of)(const struct conn *c);
+	bool (*may_list_clients)(const struct user *user, unsigned permissions);
 
 	/* If CMD is a login in the guise of another command, handles it and returns true. Called
 	 * while conn_may_log_in. NULL if the protocol has commands for logging in. */

@@ -182,9 +182,9 @@ struct cluster_hooks {
 	/* Groups of statistics (server/stats/stats.h), up to one whose name is NULL. */
 	const struct stats_group *stats_groups;
 
-	/* Begins `stats nodes memory` for Q, or `stats nodes commands` if Q is NULL. NULL if memory is
-	 * out. */
-	struct stats_cursor *(*gather)(struct conn *c, const struct memory_question *q);
+	/* Begins `stats nodes GROUP`. Q is NULL except for "memory". NULL if memory is out. */
+	struct stats_cursor *(*gather)(
+	    struct conn *c, const char *group, const struct memory_question *q);
 
 	/* Returns what W knows of the cluster (cluster/health/facts.h), with this node at *SELF. The
 	 * caller frees it within the turn. NULL if memory is out. */
@@ -354,6 +354,8 @@ struct server {
 
 	struct sampler *sampler; /* exec: see server/stats/memory.h */
 	struct checkup *checkup; /* exec: see server/stats/checkup.h */
+
+	struct client_meter *client_meter; /* exec: see server/stats/client_meter.h */
 
 	struct backup_pauses *backup_pauses; /* exec: see server/exec/backup_pause.h */
 

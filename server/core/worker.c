@@ -68,6 +68,7 @@ worker_new(struct server *server, uint32_t id)
 		return NULL;
 	}
 	w->server = server;
+	w->handlers = server->handlers;
 	w->store = server->store;
 	worker_change_reads(w, LATENCY_CLASS(LATENCY_TEXT, LATENCY_GET_HIT));
 	w->tally.limit = INT64_MAX;

@@ -70,8 +70,9 @@ struct worker {
 	/* For the worker's thread alone. Core sets these, and membership CLUSTER (server/link/cluster.h). */
 	struct server *server;
 	struct store *store;
-	struct cluster_worker *cluster; /* NULL: a node by itself */
-	const struct user_list *users;  /* NULL: --users is not given; see logins.h */
+	const struct conn_handler *handlers; /* server.handlers, unless METER has replaced them */
+	struct cluster_worker *cluster;      /* NULL: a node by itself */
+	const struct user_list *users;       /* NULL: --users is not given; see logins.h */
 	const struct io_driver *driver;
 	void *loop;            /* the driver's */
 	uint32_t now;          /* the clock of the store when this turn began */
@@ -137,6 +138,8 @@ struct worker {
 	struct reaper *reaper; /* server/resp/types/expiring; NULL until a hash field has a TTL */
 
 	struct region_worker *region; /* server/region; NULL: the server has none */
+
+	struct worker_meter *meter; /* server/stats/client_meter.h; NULL while nobody asks */
 
 	LIST_HEAD(, object_upload) object_uploads; /* server/resp/types/object/pieces.c */
 

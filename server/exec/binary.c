@@ -419,6 +419,7 @@ get_result(unsigned op UNUSED, struct slice reply)
 }
 
 const struct protocol_ops binary_protocol = {
+    .name = "binary",
     .guess_key = guess_key,
     .parse = parse,
     .reject = reject,

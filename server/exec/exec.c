@@ -33,6 +33,7 @@
 #include "server/push/push.h"
 #include "server/settings/settings.h"
 #include "server/stats/checkup.h"
+#include "server/stats/client_meter.h"
 #include "server/stats/frequency.h"
 #include "server/stats/memory.h"
 #include "server/stats/pools.h"
@@ -56,6 +57,7 @@ woken(struct worker *w)
 	input_budget_wake(w);
 	errand_take(w);
 	checkup_wake(w);
+	client_meter_wake(w);
 	await_wake(w);
 	backup_pauses_wake(w);
 	alarms_ring(w);
@@ -77,6 +79,7 @@ closed(struct conn *c)
 	fetch_ahead_closed(c);
 	watch_closed(c);
 	slow_closed(c);
+	client_meter_closed(c);
 	pause_closed(c);
 	backup_pause_closed(c);
 	await_conn_closed(c);
@@ -92,6 +95,8 @@ static void
 runs(struct worker *w, bool does_run)
 {
 	push_worker_runs(w, does_run);
+	if (!does_run)
+		client_meter_stop(w);
 	if (w->server->flash != NULL)
 		flash_worker_runs(w, does_run);
 	if (w->server->region != NULL)
@@ -132,6 +137,7 @@ exec_init(struct server *server)
 	server->frequencies = frequencies_new();
 	server->sampler = sampler_new();
 	server->checkup = checkup_new();
+	server->client_meter = client_meter_new();
 	server->watchers = watchers_new(server->store, server->clock, &server->watched);
 	server->uploads = uploads_new();
 	server->slow =
@@ -142,7 +148,8 @@ exec_init(struct server *server)
 	if (good && server->push != NULL && server->prefixes != NULL && server->recent != NULL &&
 	    server->watchers != NULL && server->uploads != NULL && server->slow != NULL &&
 	    server->pause != NULL && server->backup_pauses != NULL && server->sampler != NULL &&
-	    server->frequencies != NULL && server->checkup != NULL) {
+	    server->frequencies != NULL && server->checkup != NULL &&
+	    server->client_meter != NULL) {
 		latency_set_limit(server->latency, server->settings->slow_threshold);
 		return true;
 	}
@@ -159,6 +166,7 @@ exec_fini(struct server *server)
 	slow_log_free(&server->slow);
 	uploads_free(&server->uploads);
 	watchers_free(&server->watchers);
+	client_meter_free(&server->client_meter);
 	checkup_free(&server->checkup);
 	sampler_free(&server->sampler);
 	frequencies_free(&server->frequencies);

@@ -122,6 +122,7 @@ static exec_function *const executors[OP_COUNT] = {
 };
 
 const struct protocol_ops rest_protocol = {
+    .name = "rest",
     .parse = parse,
     .reject = reject,
     .run = command_run,

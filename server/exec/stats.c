@@ -6,11 +6,14 @@
 #include "base/assert.h"
 #include "proto/binary.h"
 #include "proto/reply.h"
+#include "server/command/authorize.h"
 #include "server/core/counters.h"
+#include "server/core/logins.h"
 #include "server/core/slow.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
 #include "server/settings/settings.h"
+#include "server/stats/clients.h"
 #include "server/stats/memory.h"
 #include "server/stats/prefix.h"
 #include "server/stats/slow.h"
@@ -413,6 +416,42 @@ bigkeys(struct stats_out *out, struct slice arguments UNUSED)
 		refuse(out, REPLY_BIGKEYS_OFF);
 }
 
+/* False after a refusal. Peers hide nothing, so their answers need the WHOLE view. */
+static bool
+may_list_clients(struct stats_out *out, bool whole)
+{
+	struct conn *c = out->conn;
+	const struct clients_view view = clients_view_of(c->worker->server, conn_user(c));
+
+	if (!view.is_permitted || (whole && !(view.shows_users && view.shows_keys))) {
+		authorize_note_refusal(c, "stats", SLICE_LITERAL(""));
+		refuse(out, REPLY_NOT_PERMITTED);
+		return false;
+	}
+	if (may_dump(out))
+		return true;
+	refuse(out, REPLY_CLIENTS_OFF);
+	return false;
+}
+
+static void
+clients(struct stats_out *out, struct slice arguments UNUSED)
+{
+	if (may_list_clients(out, false))
+		stats_answer(out, &stats_clients);
+}
+
+static void
+clients_of_nodes(struct stats_out *out)
+{
+	struct conn *c = out->conn;
+
+	if (c->worker->cluster == NULL)
+		clients(out, SLICE_LITERAL(""));
+	else if (may_list_clients(out, true))
+		answer_long(out, c->worker->server->cluster_hooks->gather(c, "clients", NULL));
+}
+
 /* Reads the arguments of `stats memory` into Q. False after a refusal. */
 static bool
 take_memory_question(struct stats_out *out, struct slice arguments, struct memory_question *q)
@@ -454,11 +493,14 @@ nodes(struct stats_out *out, struct slice arguments)
 	if (slice_is(group, "commands") && cluster == NULL)
 		stats_answer(out, stats_group_find(c->worker, group));
 	else if (slice_is(group, "commands"))
-		answer_long(out, cluster->gather(c, NULL));
+		answer_long(out, cluster->gather(c, "commands", NULL));
+	else if (slice_is(group, "clients"))
+		clients_of_nodes(out);
 	else if (!slice_is(group, "memory"))
 		refuse(out, REPLY_ERROR);
 	else if (take_memory_question(out, arguments, &q))
-		answer_long(out, cluster != NULL ? cluster->gather(c, &q) : stats_memory(c, &q));
+		answer_long(
+		    out, cluster != NULL ? cluster->gather(c, "memory", &q) : stats_memory(c, &q));
 }
 
 static void
@@ -534,6 +576,7 @@ static const struct {
     {"detail", detail},
     {"cachedump", cachedump},
     {"bigkeys", bigkeys},
+    {"clients", clients},
     {"memory", memory},
     {"nodes", nodes},
     {"extstore", no_extstore},

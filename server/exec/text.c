@@ -261,6 +261,7 @@ guess_key(struct slice command)
 }
 
 const struct protocol_ops text_protocol = {
+    .name = "memcached",
     .guess_key = guess_key,
     .parse = text_parse,
     .reject = text_reject,

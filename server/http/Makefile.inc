@@ -10,6 +10,7 @@ server_http_libhttp_a_SOURCES = \
 	server/http/browser/render.c server/http/browser/render.h \
 	server/http/browser/search.c \
 	server/http/browser/value.c \
+	server/http/clients.c \
 	server/http/exchange.c server/http/exchange.h \
 	server/http/exposition.c server/http/exposition.h \
 	server/http/figures.c server/http/figures.h \
@@ -63,6 +64,7 @@ dashboard_scripts = \
 	server/http/dashboard/nodes.js \
 	server/http/dashboard/pools.js \
 	server/http/dashboard/memory.js \
+	server/http/dashboard/clients.js \
 	server/http/dashboard/keys.js \
 	server/http/dashboard/bytes.js \
 	server/http/dashboard/browser_value.js \

@@ -331,6 +331,8 @@ user_may(struct http_site *site, struct evhttp_request *request, const struct us
 	}
 	if (site->server->settings->sidecar)
 		site->user = inside_user_of(user->name);
+	if (access == ACCESS_KEYS)
+		site->clients_view = clients_view_of(site->server, user);
 	if (access == ACCESS_COMMANDS)
 		site->client = inside_browser_of(user->name);
 	return admit(site, request, user->name, access, rest);
@@ -413,6 +415,7 @@ access_allows(
 	ASSERT(access <= ACCESS_ADMIN);
 	site->user = NULL;
 	site->client = NULL;
+	site->clients_view = clients_view_of(site->server, NULL);
 	if (access == ACCESS_ALL)
 		return true;
 	if (is_revoked(site, request))

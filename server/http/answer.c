@@ -51,6 +51,7 @@ static const struct path {
     {"/v1/history", "GET, HEAD", ACCESS_CLIENT, view_history},
     {"/v1/overview", "GET, HEAD", ACCESS_KEYS, view_overview},
     {"/v1/activity", "GET, HEAD", ACCESS_KEYS, view_activity},
+    {"/v1/clients", "GET, HEAD", ACCESS_KEYS, clients_answer},
     {"/v1/memory", "GET, HEAD", ACCESS_CLIENT, usage_memory},
     {"/v1/commands", "GET, HEAD", ACCESS_CLIENT, usage_commands},
     {"/v1/stats", "GET, HEAD", ACCESS_CLIENT, view_stats},

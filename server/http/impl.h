@@ -12,6 +12,7 @@
 #include "server/http/http.h"
 #include "server/http/latencies.h"
 #include "server/http/shared_text.h"
+#include "server/stats/clients.h"
 
 struct recorder;
 struct tokens;
@@ -31,6 +32,8 @@ struct http_site {
 
 	/* access.c, with ACCESS_COMMANDS: for inside_connect; NULL if memory is out */
 	const struct listener *client;
+
+	struct clients_view clients_view; /* access.c: of the request at hand */
 
 	/* metrics.c and view.c: of workers, for the answer at hand */
 	struct figures figures;
@@ -130,6 +133,10 @@ void view_history(struct http_site *site, struct evhttp_request *request, const 
 /* Reports the hot keys, latency, miss reasons and slow log of every node. */
 void view_activity(struct http_site *site, struct evhttp_request *request, const char *rest);
 void view_fini(struct http_site *site);
+
+/* ---------------------------------------------------------------- clients.c */
+
+void clients_answer(struct http_site *site, struct evhttp_request *request, const char *rest);
 
 /* ---------------------------------------------------------------- usage.c */
 

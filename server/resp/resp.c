@@ -16,6 +16,7 @@
 #include "server/core/input_budget.h"
 #include "server/core/logins.h"
 #include "server/resp/admin/admin.h"
+#include "server/resp/admin/inspect.h"
 #include "server/resp/admin/tools.h"
 #include "server/resp/announce.h"
 #include "server/resp/blocking.h"
@@ -425,6 +426,7 @@ wake_scripted(struct conn *c)
 }
 
 static const struct protocol_ops resp_protocol = {
+    .name = "redis",
     .guess_key = guess_key,
     .recognise = resp_recognise,
     .parse = parse,
@@ -445,6 +447,9 @@ static const struct protocol_ops resp_protocol = {
     .quote_command = resp_quote_command,
     .quote_client = resp_quote_client,
     .describe_client = resp_describe_client,
+    .inspect = resp_inspect,
+    .names_of = resp_names_of,
+    .may_list_clients = resp_may_list_clients,
     .is_subscribed = resp_is_subscribed,
     .user_changed = resp_check_subscriptions,
     .report_ended = resp_catch_up,

@@ -1,6 +1,9 @@
 noinst_LIBRARIES += server/stats/libstats.a
 server_stats_libstats_a_SOURCES = \
 	server/stats/checkup.c server/stats/checkup.h \
+	server/stats/client_meter.c server/stats/client_meter.h \
+	server/stats/client_table.c server/stats/client_table.h \
+	server/stats/stats_clients.c server/stats/clients.h \
 	server/stats/estimate.c server/stats/estimate.h \
 	server/stats/impl.h \
 	server/stats/memory.c server/stats/memory.h \

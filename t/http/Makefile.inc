@@ -18,6 +18,7 @@ SCRIPT_TESTS += \
 	t/http/page_browser.py \
 	t/http/page_regions.py \
 	t/http/page_states.py \
+	t/http/page_clients.py \
 	t/http/page_views.py \
 	t/http/problems.py \
 	t/http/protocol.py

@@ -202,7 +202,7 @@ def bearer(token):
 
 PATHS = [("GET", "/v1/cache/a"), ("PUT", "/v1/cache/a"), ("DELETE", "/v1/cache/a"), ("GET", "/v1/cluster"), ("GET", "/v1/overview"), ("GET", "/v1/stats"),
          ("DELETE", "/v1/prefixes/a"), ("GET", "/v1/memory"), ("GET", "/v1/commands"),
-         ("GET", "/v1/stats/items"), ("GET", "/v1/activity"), ("GET", "/v1/history"),
+         ("GET", "/v1/stats/items"), ("GET", "/v1/activity"), ("GET", "/v1/clients"), ("GET", "/v1/history"),
          ("POST", "/v1/admin/cluster/rebalance"), ("GET", "/v1/admin/jobs/1")]
 
 

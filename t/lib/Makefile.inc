@@ -10,6 +10,7 @@ SCRIPT_TESTS += \
 
 EXTRA_DIST += \
 	t/lib/browser.py \
+	t/lib/client_load.py \
 	t/lib/dashboard.py \
 	t/lib/certificates.py \
 	t/lib/cgroups.py \

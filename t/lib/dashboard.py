@@ -5,7 +5,7 @@ import os
 import browser
 
 SCREENSHOTS = os.path.join(os.environ.get("RC_BUILDDIR", "."), "t", "http")
-VIEWS = ["overview", "nodes", "memory", "keys", "commands", "events"]
+VIEWS = ["overview", "nodes", "memory", "keys", "commands", "clients", "events"]
 
 # Texts below AA (https://www.w3.org/TR/WCAG21/#contrast-minimum), each with its ratio of contrast.
 FAINT = """

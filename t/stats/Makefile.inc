@@ -6,6 +6,7 @@ endif
 CRITERION_UNIT += t/stats/test_prefix t/stats/test_slow
 
 SCRIPT_TESTS += \
+	t/stats/clients.py \
 	t/stats/hotkeys.py \
 	t/stats/latency.py \
 	t/stats/misses.py \

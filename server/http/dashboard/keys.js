@@ -13,6 +13,7 @@ function showHottest() {
 	const all = sum(activity, node => node.hotkeys.key_rate), rate = seen => sum(seen, key => key.rate);
 	const hot = [...collect(entries("hotkeys", "hotkeys:"), key => key.key).values()].filter(seen => rate(seen) >= HOT * all).sort((a, b) => rate(b) - rate(a));
 	list($("hottest"), hot.slice(0, 10).map(seen => [seen[0].key_text ?? NONE, number(rate(seen)), percent(Math.min(rate(seen) / all, 1)), seen.map(key => key.on).join(", ")]));
+	showSenders(hot.slice(0, 10).map(seen => seen[0]));
 	put($("cold"), absence(recent) || (hot.length ? "" : sample.body?.names === false ? NO_NAMES : "No key receives 1% or more of the requests."));
 }
 
@@ -39,7 +40,7 @@ function showReasons() {
 	put($("reasons-note"), absence(recent) || (all > 0 ? "" : "No read has missed."));
 }
 
-VIEWS.set("keys", {needs: [sample, recent], show: now => {
+VIEWS.set("keys", {needs: [sample, recent, callers], show: now => {
 	put($("keys-note"), omissions(sample.body));
 	showScope(now);
 	showBiggest();

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cluster/topology.h"
 #include "cluster/usage/usage.h"
@@ -11,6 +12,7 @@
 #include "server/forward/call_round.h"
 #include "server/forward/request.h"
 #include "server/membership/membership.h"
+#include "server/stats/clients.h"
 
 #define ANSWER_MAX (1u << 20)
 #define GIVE_UP_MS 7000u /* before an HTTP request does */
@@ -26,6 +28,7 @@ struct gather {
 	struct alarm alarm; /* set between two rounds */
 	struct call_round round;
 	bool is_asking, is_for_memory;
+	const struct stats_group *group; /* NULL for memory */
 	struct memory_question question;
 	uint64_t give_up_at;
 	unsigned waiting;    /* nodes that are not done */
@@ -69,8 +72,7 @@ ask_self(struct gather *g, unsigned i)
 	struct worker *w = g->round.worker;
 
 	if (!g->is_for_memory)
-		s.lines->failed |=
-		    !stats_group_tell(w, stats_group_find(w, SLICE_LITERAL("commands")), &s.sink);
+		s.lines->failed |= !stats_group_tell(w, g->group, &s.sink);
 	if (!g->is_for_memory || memory_ask(w, &g->question, s.lines))
 		end_node(g, i, NULL);
 }
@@ -81,13 +83,15 @@ ask_node(struct gather *g, unsigned i)
 {
 	struct node_answer *a = &g->round.answers[i];
 	struct worker *w = g->round.worker;
-	char request[USAGE_ARGUMENT_MAX + 32] = "commands", argument[USAGE_ARGUMENT_MAX];
+	char request[USAGE_ARGUMENT_MAX + 32], argument[USAGE_ARGUMENT_MAX];
 	unsigned index;
 
 	if (g->is_for_memory)
 		(void)snprintf(request, sizeof(request), "memory %" PRIu64 " %s",
 		    g->nodes[i].ticket,
 		    usage_argument(argument, slice_of(g->question.prefix, g->question.prefix_len)));
+	else
+		(void)snprintf(request, sizeof(request), "%s", g->group->name);
 	if (worker_clock_ms(w) >= g->give_up_at)
 		end_node(g, i, "the node is busy with other samples; try again");
 	else if (!topology_find_id(w->cluster->topology, a->node_id, &index))
@@ -114,6 +118,15 @@ keep_lines(const struct gather *g, struct slice text, struct buffer *lines)
 	buffer_append(lines, hides_names ? SLICE_LITERAL("names 0\n") : text);
 }
 
+/* A node that does not know the group answers with other statistics. */
+static const char *
+first_line(const struct gather *g)
+{
+	if (g->is_for_memory)
+		return USAGE_MEMORY_FIRST " ";
+	return g->group == &stats_clients ? CLIENTS_FIRST " " : USAGE_COMMANDS_FIRST " ";
+}
+
 static void
 take_answer(struct gather *g, unsigned i)
 {
@@ -126,9 +139,7 @@ take_answer(struct gather *g, unsigned i)
 		end_node(g, i, "the node did not answer");
 	} else if (slice_take_prefix(&text, "pending ")) {
 		(void)number_parse_u64(slice_take_until(&text, '\n'), &g->nodes[i].ticket);
-	} else if (slice_has_prefix(text, "error ") ||
-	    slice_has_prefix(
-		text, g->is_for_memory ? USAGE_MEMORY_FIRST " " : USAGE_COMMANDS_FIRST " ")) {
+	} else if (slice_has_prefix(text, "error ") || slice_has_prefix(text, first_line(g))) {
 		keep_lines(g, text, &g->nodes[i].lines);
 		end_node(g, i, NULL);
 	} else {
@@ -203,7 +214,7 @@ gather_free(struct stats_cursor *cursor)
 }
 
 struct stats_cursor *
-membership_gather(struct conn *c, const struct memory_question *q)
+membership_gather(struct conn *c, const char *group, const struct memory_question *q)
 {
 	struct gather *g = calloc(1, sizeof(*g));
 
@@ -213,6 +224,10 @@ membership_gather(struct conn *c, const struct memory_question *q)
 	g->alarm.ring = poll_again;
 	g->round = (struct call_round){.conn = c, .answer_limit = ANSWER_MAX, .skips_silent = true};
 	g->is_for_memory = q != NULL;
+	if (q == NULL && strcmp(group, stats_clients.name) == 0)
+		g->group = &stats_clients;
+	else if (q == NULL)
+		g->group = stats_group_find(c->worker, slice_of_string(group));
 	if (q != NULL)
 		g->question = *q;
 	g->give_up_at = worker_clock_ms(c->worker) + GIVE_UP_MS;

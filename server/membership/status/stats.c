@@ -50,6 +50,7 @@
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
 #include "server/stats/checkup.h"
+#include "server/stats/clients.h"
 #include "server/stats/setting_changes.h"
 #include "server/stats/stats.h"
 #include "server/tls/tls.h"
@@ -271,7 +272,7 @@ static void tell_voters(struct stats_sink *sink, const struct cluster_worker *cw
 /* Without a body the frame asks for the figures that `stats cluster` has of each node; that is what other nodes ask
  * for. An operator may ask for "replication", "compat", "job" (which includes the voters), "latency",
  * "hotkeys", "holders", "misses", "slow", "pools", "losses", "commands", "memory" (gather.h),
- * "regions", "warm", "settings" or "config", which nodes that do not know them take for
+ * "clients", "regions", "warm", "settings" or "config", which nodes that do not know them take for
  * the same question. */
 bool
 membership_on_stats(struct link *l, const struct frame *frame)
@@ -295,6 +296,8 @@ membership_on_stats(struct link *l, const struct frame *frame)
 		downgrade_tell(link_worker(l)->cluster->cluster, &r.sink);
 	} else if (slice_take_prefix(&arguments, "actions")) {
 		membership_tell_actions(link_worker(l), slice_is(arguments, " prefixes"), &r.sink);
+	} else if (slice_is(frame->body, stats_clients.name)) {
+		(void)stats_group_tell(link_worker(l), &stats_clients, &r.sink);
 	} else if (slice_is(frame->body, "halt")) {
 		halt_tell(link_worker(l), &r.sink);
 	} else if (slice_has_prefix(frame->body, STOP_REQUEST)) {

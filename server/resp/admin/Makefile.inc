@@ -2,6 +2,7 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/admin/admin.c server/resp/admin/admin.h \
 	server/resp/admin/catalog.c \
 	server/resp/admin/client_filter.c server/resp/admin/client_filter.h \
+	server/resp/admin/inspect.c server/resp/admin/inspect.h \
 	server/resp/admin/clients.c \
 	server/resp/admin/config.c \
 	server/resp/admin/config_fixed.c server/resp/admin/config_fixed.h \

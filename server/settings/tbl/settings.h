@@ -129,7 +129,7 @@ SETTING(flush_enabled, BOOL, OPTION, LIVE, 'F', "disable-flush-all", true, 0, 0,
     "flush_enabled", NULL, "disable flush_all, flush_prefix, FLUSHDB and FLUSHALL")
 SETTING(dump_enabled, BOOL, OPTION, LIVE, 'X', "disable-dumping", true, 0, 0, "", "dump_enabled",
     NULL,
-    "disable stats cachedump, stats bigkeys, lru_crawler metadump and backups, and hide keys in stats hotkeys and stats slow")
+    "disable stats cachedump, stats bigkeys, stats clients, lru_crawler metadump and backups, and hide keys in stats hotkeys and stats slow")
 SETTING(watch_enabled, BOOL, OPTION, LIVE, 'W', "disable-watch", true, 0, 0, "", NULL, NULL,
     "disable the watch command")
 SETTING(hash_algorithm, HASH, SUB, COMPAT, 0, "hash_algorithm", HASH_XXH3, 0, 0, "name",
