@@ -83,6 +83,8 @@ def no_text():
     for _ in timing.attempts(TRIES, "reading hot keys before they age"):
         with testlib.ringcached(OPTIONS) as server, server.connect() as c, server.connect() as text:
             assert hotkeys(text) == ([], 0)
+            # Otherwise `ringctl hotkeys` would wait a second for the clients.
+            testlib.wait_for(lambda: text.stats("clients")["ready"] == "1", "measured clients")
             begun = time.monotonic()
             for n, key in enumerate(keys):
                 for _ in range(len(keys) - n):
