@@ -288,11 +288,11 @@ shorten_detail(json_t *finding)
 {
 	const char *node = json_string_value(json_array_get(json_object_get(finding, "nodes"), 0));
 	json_t *lines = json_object_get(json_object_get(finding, "lines"), node);
+	const struct cause_row *row = row_named(string_in(finding, "cause"));
 
-	for (size_t i = 0; i < json_array_size(lines); i++)
+	for (size_t i = 0; row != NULL && i < json_array_size(lines); i++)
 		if (repeats_report(finding, json_string_value(json_array_get(lines, i))))
-			(void)json_object_set_new(finding, "detail",
-			    json_string(row_named(string_in(finding, "cause"))->effect));
+			(void)json_object_set_new(finding, "detail", json_string(row->effect));
 }
 
 static const char *
