@@ -2,6 +2,7 @@
 #include "ringctl/mistakes.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -230,6 +231,9 @@ read_command_line(struct reading *r, const struct option_syntax *syntax, int arg
 		if (letter == -1)
 			break;
 		read_word(r, letter, word, argv[optind]);
+		/* With that variable, getopt takes all words after the command for arguments. */
+		if (letter == OPTION_WORD && getenv("POSIXLY_CORRECT") != NULL)
+			break;
 	}
 	if (r->command == NULL)
 		r->command = argv[optind];

@@ -58,6 +58,7 @@ class Guesses(unittest.TestCase):
         for line in ("-h", "-hj", "--help", "--help cache1", "-h status", "status -h", "nodes -h add", "-a x -h"):
             self.assertRegex(self.ringctl(line).stdout, "^usage: ringctl ")
         self.ringctl("-W right -c status")
+        self.ringctl("-W right set negative -1", POSIXLY_CORRECT="1")
         for option in ("-p 8", "-a right"):
             self.assertIn("apply only to memcached://", self.ringctl(f"-W right import -n {option} absent.rdb", status=2).stderr)
 
