@@ -6,6 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/closest.h"
+#include "base/quantity.h"
 #include "ringctl/commands/config.h"
 #include "ringctl/commands/impact.h"
 #include "ringctl/key_text.h"
@@ -137,6 +139,21 @@ config_names(const struct arguments *a)
 	return names_of(a, "-_*?");
 }
 
+/* Whether UNIT belongs to the number before it, as in `memory-limit 8 GB`. */
+static bool
+is_unit_of(struct slice value, const char *unit)
+{
+	char text[32];
+	uint64_t ignored;
+
+	if (value.len == 0 || !isdigit((unsigned char)value.ptr[value.len - 1]) ||
+	    !isalpha((unsigned char)unit[0]))
+		return false;
+	(void)snprintf(text, sizeof(text), "1%s", unit);
+	return quantity_parse(slice_of_string(text), "bytes", "bytes", &ignored) ||
+	    quantity_parse(slice_of_string(text), "microseconds", "microseconds", &ignored);
+}
+
 /* Returns "NAME=VALUE ...". */
 static char *
 assignments_of(const struct arguments *a)
@@ -157,6 +174,8 @@ assignments_of(const struct arguments *a)
 			value = slice_of_string(a->words[i]);
 		buffer_printf(&assignments, "%s%s", assignments.len > 0 ? " " : "", name);
 		add_value(&assignments, value, name);
+		if (i + 1 < a->count && is_unit_of(value, a->words[i + 1]))
+			buffer_printf(&assignments, "%s", a->words[++i]);
 		free(name);
 	}
 	return string_of(&assignments);
@@ -272,12 +291,19 @@ static void
 explain_plain_size(json_t *impact, json_t *change, const char *words)
 {
 	const char *size = text_in(change, "memory-limit");
-	char assignment[64];
+	char plain[64], typed[64];
+	bool is_plain = false;
 
 	if (size == NULL || json_array_size(json_object_get(impact, "warnings")) == 0)
 		return;
-	(void)snprintf(assignment, sizeof(assignment), "memory-limit=%s", size);
-	if (has_word(words, assignment) && strspn(size, "0123456789") == strlen(size))
+	(void)snprintf(plain, sizeof(plain), "memory-limit=%s", size);
+	for (struct slice rest = slice_of_string(words); rest.len > 0;) {
+		const struct slice word = slice_take_until(&rest, ' ');
+
+		(void)snprintf(typed, sizeof(typed), "%.*s", (int)word.len, word.ptr);
+		is_plain |= closest_same_name(typed, plain);
+	}
+	if (is_plain && strspn(size, "0123456789") == strlen(size))
 		impact_warn(impact, "memory-limit %s means %s megabytes; for gigabytes, write %sg",
 		    size, size, size);
 }
