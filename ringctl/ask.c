@@ -37,9 +37,34 @@ answers_ask_one(struct answers *all)
 
 	while (all->stats[0] == NULL && address_next(&list, &a))
 		all->stats[0] = ask_at(all, &a, &all->why[0]);
-	if (all->stats[0] == NULL)
+	if (all->stats[0] == NULL && !all->o->is_estimating)
 		client_give_up(all->o, all->why[0]);
 	all->count = 1;
+}
+
+struct members {
+	struct answers *all;
+	json_t *cluster;
+	in_parallel_call *call;
+	void *context;
+};
+
+static void
+ask_member(void *members, unsigned i)
+{
+	const struct members *m = members;
+
+	if (m->all->o->is_estimating && node_is_down(m->cluster, topology_node_name(m->all->t, i)))
+		m->all->why[i] = "it is down";
+	else
+		m->call(m->context, i);
+}
+
+void
+answers_ask_members(struct answers *all, json_t *cluster, in_parallel_call *call, void *context)
+{
+	all->count = (unsigned)topology_count(all->t);
+	in_parallel(all->count, ask_member, &(struct members){all, cluster, call, context});
 }
 
 void
@@ -52,9 +77,8 @@ answers_ask(struct answers *all)
 		answers_ask_one(all);
 		return;
 	}
+	answers_ask_members(all, stats, ask, all);
 	json_decref(stats);
-	all->count = (unsigned)topology_count(all->t);
-	in_parallel(all->count, ask, all);
 }
 
 void

@@ -59,6 +59,7 @@ struct options {
 	bool is_server_remembered, is_user_remembered; /* from the environment or the file */
 	const char *password_file; /* if it supplies the login, USER is the same pointer */
 	bool keeps_connections;    /* see kept.h */
+	bool is_estimating;        /* statistics that are missing must not hold up a change */
 	bool has_redis_db;
 	uint32_t redis_db;
 	unsigned prefix_count;
@@ -234,6 +235,9 @@ json_t *find_by(json_t *list, const char *name, struct slice value);
 /* Returns the statistic "NODE:NAME" of STATS, or NULL. */
 const char *node_figure(json_t *stats, struct slice node, const char *name);
 
+/* STATS is the reply to `stats cluster`. */
+bool node_is_down(json_t *stats, struct slice node);
+
 /* Returns the highest value of the statistic NAME that a node of T reports. */
 long long highest_figure(const struct topology *t, json_t *stats, const char *name);
 
@@ -314,11 +318,16 @@ struct answers {
 /* Asks all at a time. Dies if no server in --server answers. */
 void answers_ask(struct answers *all);
 
+/* Runs CALL for all nodes of ALL->t at a time. With is_estimating, it leaves out those that are
+ * down according to CLUSTER, the reply to `stats cluster`: a hung one would cost a timeout. */
+void answers_ask_members(
+    struct answers *all, json_t *cluster, void (*call)(void *context, unsigned i), void *context);
+
 /* Dies with one node's reason if there is no answer at all. OTHERWISE is the status if no node has
  * refused. */
 void answers_require_one(const struct answers *all, enum status otherwise);
 
-/* Asks only the first server in --server that answers. Dies if none does. */
+/* Asks only the first server in --server that answers. Dies if none does, unless is_estimating. */
 void answers_ask_one(struct answers *all);
 
 /* Returns the name of the node that has given the answer I; it is empty for a server by itself. */

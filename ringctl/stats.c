@@ -122,6 +122,14 @@ node_figure(json_t *stats, struct slice node, const char *name)
 	return text_in(stats, full);
 }
 
+bool
+node_is_down(json_t *stats, struct slice node)
+{
+	const char *state = node_figure(stats, node, "state");
+
+	return state != NULL && strcmp(state, "unreachable") == 0;
+}
+
 long long
 highest_figure(const struct topology *t, json_t *stats, const char *name)
 {

@@ -91,8 +91,7 @@ ask_all(struct survey *s)
 	json_t *stats = client_cluster_if_any(all->o, &all->t);
 
 	if (stats != NULL) {
-		all->count = (unsigned)topology_count(all->t);
-		in_parallel(all->count, ask_member, s);
+		answers_ask_members(all, stats, ask_member, s);
 	} else {
 		const struct record_target t = record_find_target(all->o);
 

@@ -72,14 +72,6 @@ impact_confirm(const struct options *o, json_t *impact)
 
 /* ---------------------------------------------------------------- replicas */
 
-static bool
-is_down(json_t *stats, struct slice node)
-{
-	const char *state = node_figure(stats, node, "state");
-
-	return state != NULL && strcmp(state, "unreachable") == 0;
-}
-
 /* Returns the share of the keys that have fewer than NEED replicas that are up. */
 static double
 share_without(json_t *stats, const struct topology *t, unsigned need)
@@ -89,7 +81,7 @@ share_without(json_t *stats, const struct topology *t, unsigned need)
 	uint64_t lacking = 0;
 
 	for (unsigned i = 0; i < topology_count(t); i++)
-		is_up[i] = !is_down(stats, topology_node_name(t, i));
+		is_up[i] = !node_is_down(stats, topology_node_name(t, i));
 	while (need > 0 && arcs_next(&arcs)) {
 		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 		const unsigned count = topology_copies(t, (uint32_t)arcs.begin, holders);
@@ -204,6 +196,7 @@ describe(const struct holdings *h, unsigned i, struct forecast_node *n)
 struct tally {
 	double items, evicted;
 	bool is_upper_bound;
+	bool is_guess;         /* no node tells which keys a new pool gets, so it gets all */
 	json_t *refusing;      /* names */
 	struct forecast worst; /* among those */
 	const char *pool;      /* of WORST */
@@ -252,9 +245,10 @@ warn_of_refusals(json_t *impact, const struct tally *sum)
 	if (count > NODES_NAMED)
 		buffer_printf(&where, " on %zu nodes", count);
 	impact_warn(impact,
-	    "this change will refuse writes that add data%.*s: %s%s items take %s and are never "
+	    "this change %s refuse writes that add data%.*s: %s%s%s items take %s and are never "
 	    "evicted, and the limit would be %s",
-	    (int)where.len, buffer_bytes(&where).ptr, count > 1 ? "on the fullest node, " : "",
+	    sum->is_guess ? "may" : "will", (int)where.len, buffer_bytes(&where).ptr,
+	    count > 1 ? "on the fullest node, " : "", sum->is_guess ? "up to " : "",
 	    human_count(items, (uint64_t)sum->worst.pool_items),
 	    human_bytes(bytes, (uint64_t)sum->worst.pool_bytes),
 	    human_bytes(limit, sum->worst.pool_limit));
@@ -358,14 +352,16 @@ impact_of_settings(const struct record_target *t, json_t *change)
 {
 	json_t *impact = impact_new(), *survey;
 	struct tally sum = {.refusing = json_object_get(impact, "refusing_nodes")};
+	struct options quick = *t->o;
 	struct quota_table table;
 	struct holdings h;
 
 	if (!can_have_impact(change))
 		return impact;
+	quick.is_estimating = true;
 	(void)impact_read_pools(t, &table);
-	survey = config_survey(t->o, "");
-	holdings_init(&h, t->o, &table);
+	survey = config_survey(&quick, "");
+	holdings_init(&h, &quick, &table);
 	for (unsigned i = 0; i < h.settings.count; i++) {
 		const char *limit = next_value(&h, i, change, survey, "memory-limit");
 		struct forecast_node now, next;
@@ -439,14 +435,16 @@ impact_of_pools(
 	const struct quota_pool *fresh = forecast_new_prefix(now, next);
 	json_t *impact = impact_new();
 	struct tally sum = {.refusing = json_object_get(impact, "refusing_nodes")};
+	struct options quick = *o;
 	double matching = 0;
 	struct holdings h;
 
+	quick.is_estimating = true;
 	if (fresh != NULL &&
 	    (fresh->max.bytes > 0 || fresh->max.percent > 0 || fresh->has_eviction))
-		matching = matching_share(o, fresh);
-	sum.is_upper_bound = matching < 0;
-	holdings_init(&h, o, now);
+		matching = matching_share(&quick, fresh);
+	sum.is_upper_bound = sum.is_guess = matching < 0;
+	holdings_init(&h, &quick, now);
 	for (unsigned i = 0; i < h.settings.count; i++) {
 		struct forecast_node before, after;
 

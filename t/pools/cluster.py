@@ -80,6 +80,14 @@ def a_node_joins(cluster):
     assert table(cluster.nodes[0]) == [DECLARED + ",ttl=2h"]
 
 
+def a_hung_node_is_not_asked(cluster):
+    """To estimate the impact, ringctl would wait for it until the timeout, which outlasts this test."""
+    first, _, third = cluster.nodes
+    with third.standing_still():
+        testlib.wait_for(lambda: first.stats("cluster")["n2:state"] == "unreachable", "the node's failure")
+        assert "dry run" in ringctl(first, "-t", "10m", "-n", "pools", "set", "new", "--prefix=new", "--max=4m")
+
+
 def with_votes(cluster, _):
     concurrent_changes(cluster)
     crashes(cluster)
@@ -109,6 +117,7 @@ def without_failover(cluster, _):
     second.wait_serving()
     converge(cluster.nodes, *expected)
     a_sidecar_refuses(cluster)
+    a_hung_node_is_not_asked(cluster)
 
 
 def a_sidecar_refuses(cluster):

@@ -10,6 +10,7 @@ import re
 import select
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
@@ -68,6 +69,9 @@ def a_lower_limit_asks_first():
         assert re.search(r"will evict about 1[45],\d{3} of 24,000 items", dry.stderr), dry
         assert "8 means 8 megabytes; for gigabytes, write 8g" in dry.stderr, dry
         assert "write 8g" not in run_ringctl("-n", "config", "set", "maxmemory", "8mb", at=server.port).stderr
+        assert "write 8g" in run_ringctl("-n", "config", "set", "MEMORY_LIMIT=8", at=server.port).stderr
+        apart = run_ringctl("-n", "config", "set", "memory-limit", "1", "GB", "idle_timeout=2", "min", "threads", "2", at=server.port)
+        assert apart.stderr == "" and "memory-limit 1024 megabytes" in apart.stdout and "idle_timeout 120" in apart.stdout, apart
         for stderr in None, subprocess.DEVNULL:
             status, shown = at_terminal(server, b"\n", "config", "set", "memory-limit", "8", stderr=stderr)
             assert status == 1 and "of 24,000 items" in shown, shown
@@ -130,6 +134,19 @@ def pools_count_their_own_keys():
         assert "will evict" in run_ringctl("-n", "pools", "remove", "users", at=server.port).stderr
 
 
+def hidden_keys_do_not_stop_a_change():
+    change = "pools", "set", "pages", "--prefix=page:", "--max=4m"
+    with filled("-X") as server:
+        assert "may refuse writes" in run_ringctl("-n", *change, "--eviction=noeviction", at=server.port).stderr
+        assert "will evict up to" in run_ringctl(*change, at=server.port).stderr
+    with tempfile.TemporaryDirectory() as directory:
+        os.chmod(directory, 0o755)
+        run_ringctl("--users", directory + "/users", "users", "add", "operator", "administer", input=b"long-password\n")
+        os.chmod(directory + "/users", 0o644)
+        with testlib.ringcached(["-t", "1", f"--users={directory}/users"]) as server:
+            assert "pool pages" in run_ringctl(*change, at=f"redis://operator:long-password@127.0.0.1:{server.port}").stdout
+
+
 def a_cluster_counts_each_key_once():
     with testlib.Cluster(3, ["-m", "20", "-t", "1"]) as cluster:
         node, login = cluster.nodes[0], dict(secret=cluster.secret)
@@ -158,4 +175,5 @@ def too_few_replicas_are_announced():
 
 if __name__ == "__main__":
     testlib.run_each([a_lower_limit_asks_first, unset_returns_to_a_lower_limit, refusals_are_announced, pools_count_their_own_keys,
-                      a_cluster_counts_each_key_once, too_few_replicas_are_announced], testlib.arguments_of(__doc__), lambda story: story())
+                      hidden_keys_do_not_stop_a_change, a_cluster_counts_each_key_once, too_few_replicas_are_announced],
+                     testlib.arguments_of(__doc__), lambda story: story())
