@@ -25,6 +25,7 @@ struct weakest {
 	enum persistence persistence; /* PERSISTENCES: unknown */
 	bool replies_early;           /* before a replica has the write */
 	bool has_bad_journal, skips_pools, has_voters;
+	bool evicts; /* in spite of --durable */
 };
 
 const char *
@@ -73,6 +74,7 @@ weakest_of(const struct facts *f)
 		    n->journal_state.len > 0 && !slice_is(n->journal_state, "ok");
 		w.skips_pools |= n->pools_without_journal > 0;
 		w.has_voters |= n->voters > 0;
+		w.evicts |= n->evicting_pools > 0;
 	}
 	return w;
 }
@@ -90,7 +92,7 @@ lacks_replicas(const struct facts *f)
 
 	for (unsigned i = 0; i < f->count; i++)
 		is_complete[i] = !facts_is_down(f, i) && !(facts_causes_at(f, i) & behind) &&
-		    topology_node(t, i)->eligible;
+		    !f->nodes[i].learning && topology_node(t, i)->eligible;
 	while (arcs_next(&arcs)) {
 		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 		const unsigned n = topology_copies(t, (uint32_t)arcs.begin, holders);
@@ -135,27 +137,33 @@ describe_durable(const struct facts *f, const struct weakest *w, struct buffer *
 		buffer_printf(text, "A node failure or a crash of all nodes loses " NO_WRITE);
 	if (lacks_replicas(f))
 		buffer_printf(text, ". A lost disk can lose the items that now have no replica");
+	if (w->evicts)
+		buffer_printf(text, ". Pools that evict can lose any item");
 }
 
+/* A cache promises nothing: a replica can have evicted an item, or be too far behind. */
 static const char *
-lost_with_node(const struct facts *f, const struct weakest *w)
+effect_of_node_failure(const struct facts *f, const struct weakest *w)
 {
 	if (topology_options(f->topology)->replicas == 0)
-		return "that node's items";
+		return "can lose that node's items";
 	if (lacks_replicas(f))
-		return "the items that now have no replica";
+		return "can lose the items that now have no replica";
 	if (!w->has_voters)
-		return "that node's items if it restarts before ringctl failover";
-	return w->replies_early ? "a few ms of writes" : NO_WRITE;
+		return "can lose the last writes, or that node's items if it restarts empty";
+	return w->replies_early ? "usually loses a few ms of writes" : "usually loses " NO_WRITE;
 }
 
 static void
 describe_cache(const struct facts *f, const struct weakest *w, struct buffer *text)
 {
 	buffer_printf(
-	    text, "A node failure can lose %s; a crash of all nodes, ", lost_with_node(f, w));
+	    text, "A node failure %s; a crash of all nodes, ", effect_of_node_failure(f, w));
 	if (w->persistence <= PERSISTENCE_MEMORY_FILE || w->has_bad_journal)
 		buffer_printf(text, "%s", lost_in_crash(w));
+	else if (!w->has_voters)
+		buffer_printf(text, "all items if one node starts late or empty, and otherwise %s",
+		    lost_in_crash(w));
 	else if (w->persistence == PERSISTENCE_SYNC_ALWAYS)
 		buffer_printf(text, "the items of nodes that start late");
 	else
