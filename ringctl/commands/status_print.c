@@ -282,7 +282,7 @@ print_risk(json_t *status)
 		loss =
 		    "unknown while a node runs a release before 0.6.0, or no node with items is up";
 	(void)snprintf(text, sizeof(text), "risk: %c%s", tolower((unsigned char)loss[0]), loss + 1);
-	paragraph_write_indented(stdout, text, 0, 2, terminal_width(PAGE_WIDTH));
+	paragraph_write_indented(stdout, text, 0, 2, terminal_width(SIZE_MAX));
 }
 
 /* A node forgets the time when it restarts, so there can be a backup that none of them knows. */
@@ -321,7 +321,7 @@ print_votes(json_t *votes, bool is_verbose)
 {
 	json_t *last = json_object_get(votes, "last_failover");
 	const long long reachable = number_in(votes, "reachable"),
-			voters = number_in(votes, "voters");
+			voters = number_in(votes, "voters"), needed = voters / 2 + 1;
 	char age[HUMAN_MAX];
 
 	if (last != NULL && (is_verbose || time(NULL) - number_in(last, "at") < RECENT_FAILOVER))
@@ -332,8 +332,11 @@ print_votes(json_t *votes, bool is_verbose)
 		if (is_verbose)
 			(void)puts("coordinator: etcd");
 	} else if (voters > 0 && (is_verbose || reachable < voters)) {
-		(void)printf("quorum: %lld of %lld voters reachable, %lld needed\n", reachable,
-		    voters, voters / 2 + 1);
+		const bool keepers_vote = reachable < needed && number_in(votes, "heard") >= needed;
+
+		(void)printf("quorum: %lld of %lld voters reachable, %lld needed%s\n", reachable,
+		    voters, needed,
+		    keepers_vote ? "; the failover agents of hung nodes still vote" : "");
 	}
 	if (is_verbose && json_array_size(json_object_get(votes, "names")) > 0) {
 		(void)fputs("voters: ", stdout);

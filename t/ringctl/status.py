@@ -94,11 +94,14 @@ def early_replies_are_named():
         text = await_status(cluster, "healthy", 0)
         assert "\ndurability: in effect, but with --sync=second" in text, text
         assert "\nrisk: a node failure can lose about 1 s of writes; a crash of all nodes, up to 2 s\n" in text, text
+        with voting.paused(cluster[1].pid, cluster[2].pid):  # their keepers keep the quorum
+            testlib.wait_for(lambda: "2 needed; the failover agents of hung nodes still vote\n" in cluster.run_ringctl("status").stdout, "the quorum")
 
 
 def many_nodes_share_one_problem():
     with voting.Nodes(6, ["--failover=off"], state=False, votes=False) as cluster:
-        assert "\nAutomatic failover is off" in await_status(cluster, "healthy", 0)
+        text = await_status(cluster, "healthy", 0)
+        assert "\nAutomatic failover is off" in text and re.search(r"\nrisk: .{90,}, all items\n", text), text  # one line for grep
         voting.power_off(*cluster.nodes[1:])
         testlib.wait_for(lambda: "1 of 6 nodes is up" in cluster.run_ringctl("status").stdout, "five nodes that are down")
         text, verbose = (cluster.run_ringctl("status", *more).stdout for more in ([], ["--verbose"]))
