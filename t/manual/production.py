@@ -45,7 +45,7 @@ def operate(page):
     follow(page, "membership", "Spread replicas over zones")
     follow(page, "membership", "Add a node")
     page.shell("ringctl wait")
-    assert re.search(r"(?m)^d +up +spare +0 +0 ", page.shell("ringctl status")), "the fourth node is no spare"
+    assert re.search(r"(?m)^d +up +spare +\S+ +0 +0 ", page.shell("ringctl status")), "the fourth node is no spare"
     before = len(page.machines.log(2))
     page.shell("ssh 10.0.0.2 systemctl restart ringcached; ringctl wait")
     assert "warning: --peers" not in page.machines.log(2)[before:]
