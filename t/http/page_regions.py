@@ -40,6 +40,10 @@ def main():
         page.resize(390, 844)
         assert page.run("return document.documentElement.scrollWidth <= innerWidth")
 
+        west.ringctl("pools", "set", "pages", "--max-stale=5s")
+        page.wait_for("return document.querySelector('#sources .bad') !== null")
+        assert page.run("return stateOf(answers.at(-1))[0]") == "late", "requests succeed, so it is a warning"
+
         for name in "pages", "sess":
             west.ringctl("pools", "remove", name)
         page.wait_headline("The cluster is healthy")

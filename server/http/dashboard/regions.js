@@ -40,7 +40,7 @@ function regionWarning(now) {
 	const worst = sources.find(one => one.condition === "bad") || sources.find(one => one.condition);
 	if (!worst) return undefined;
 	const effect = worst.maxStale > 0 ? " is flushed in " + timeSpan(worst.flushIn) + " unless it catches up." : " gets none of its changes.";
-	return [worst.condition, "Region " + worst.name + ({down: " is down", refused: " cannot be followed"}[worst.state] || " is not followed in time"),
+	return ["late", "Region " + worst.name + ({down: " is down", refused: " cannot be followed"}[worst.state] || " is not followed in time"),
 		["Pool " + worst.pool + effect, "Run ringctl regions for the cause, and ringctl status for the remedy."]];
 }
 

@@ -92,10 +92,9 @@ function verdictOf(now, condition) {
 /* Returns the condition of the cluster, a headline, what else there is to know, and with problems the verdict. */
 function stateOf(now) {
 	const s = ownStats(now), warnings = [now.problems.length && problemState(now), regionWarning(now), silenceWarning(now)].filter(Boolean);
-	const worst = warnings.find(([condition]) => condition === "bad") || warnings[0];
-	if (worst) {
-		const [condition, headline, notes] = worst, others = warnings.filter(one => one !== worst).map(([, text]) => "Also: " + text + ".");
-		return [condition, headline, [...notes, ...others], worst === warnings[0] ? verdictOf(now, condition) : ""];
+	if (warnings.length) {
+		const [[condition, headline, notes], ...others] = warnings;
+		return [condition, headline, [...notes, ...others.map(([, text]) => "Also: " + text + ".")], verdictOf(now, condition)];
 	}
 	if (!now.cluster) return ["good", "The server is up", ["Uptime " + age(s.uptime) + ".", ...certificateNote(s.ssl_cert_ends)]];
 	if (now.cluster.job.state === "runs") return ["info", "Membership change in progress", ["Job " + now.cluster.job.id + " is running. Run ringctl jobs for details."]];
