@@ -75,6 +75,11 @@ def a_failover_is_a_warning(cluster):
 
 
 def an_outage_has_one_remedy(cluster):
+    def spare_has_caught_up():
+        status = cluster.ringctl("status")
+        primary, spare = status["nodes"][1:]
+        return spare["role"] == "replica" and spare["epoch"] == primary["epoch"] and not status["durability"]["learners"]
+    testlib.wait_for(spare_has_caught_up, "the new replica")
     voting.power_off(cluster[1])
     text = await_status(cluster, "failing", DOWN, "no_quorum", "primary_down", "node_down")
     assert [text.count(part) for part in ("n0 is down", "n1 is down", "ringctl promote n0,n1")] == [1, 1, 1], text
