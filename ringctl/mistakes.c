@@ -102,9 +102,11 @@ mistakes_check_subcommand(const struct command *command, const struct arguments 
 		refuse_redis_subcommand(command->name, a->words[0]);
 	closest_init(&closest, a->words[0]);
 	row = closest_subcommand(command, &closest);
+	/* For stats, the word is also an unknown group, whose exit status is released. */
 	if (row != NULL && closest.distance > 0 && closest_is_near(&closest))
-		die(STATUS_USAGE, "unknown subcommand %s; did you mean %s?\nusage: ringctl %s %s",
-		    a->words[0], closest.name, row->name, row->arguments);
+		die(command->run == run_stats ? STATUS_REFUSED : STATUS_USAGE,
+		    "unknown subcommand %s; did you mean %s?\nusage: ringctl %s %s", a->words[0],
+		    closest.name, row->name, row->arguments);
 }
 
 /* ---------------------------------------------------------------- options */

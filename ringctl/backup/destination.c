@@ -48,7 +48,8 @@ keep_of(const char *text)
 static void
 explain_format(const char *path)
 {
-	const bool is_rdb = ends_with(path, ".rdb") || ends_with(path, ".aof");
+	const bool is_rdb =
+	    ends_with(path, ".rdb") || ends_with(path, ".rdb.zst") || ends_with(path, ".aof");
 
 	if (is_rdb || ends_with(path, ".json") || ends_with(path, ".jsonl"))
 		(void)fprintf(stderr,
