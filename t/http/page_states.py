@@ -118,6 +118,8 @@ def outage(page, cluster, replica, spare):
     page.visit("memory")
     page.wait_text("#sampled", "The number of keys is unknown")
     assert page.text("#parts span") == "unknown" and "There are no keys" not in page.text("#prefixes-note")
+    page.visit("keys")
+    page.wait_text("#biggest-note", "The nodes that answered are the primaries of no keys")
     testlib.wait_for(lambda: last_point(spare) == (2, None), lambda: "a gap in the chart of items, not %s" % (last_point(spare),))
     look_at_all_views(page, "outage")
 

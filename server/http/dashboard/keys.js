@@ -6,7 +6,7 @@ function showBiggest() {
 	const body = sample.body, keys = body?.keys || [];
 	const caveat = () => body.keys_complete_above > 0 ? "From a sample: keys below " + bytes(body.keys_complete_above) + " may be missing." : "";
 	list($("biggest"), keys.map(key => [(key.database ? "db" + GAP + key.database + " \u203a " : "") + key.key_text, key.type, bytes(key.bytes), key.node]));
-	put($("biggest-note"), absence(sample, SAMPLING) || (!body.names ? NO_NAMES : keys.length ? caveat() : "There are no keys."));
+	put($("biggest-note"), absence(sample, SAMPLING) || (!body.names ? NO_NAMES : keys.length ? caveat() : noKeys(body)));
 }
 
 function showHottest() {
