@@ -123,15 +123,20 @@ void
 exchange_begin(struct http_site *site, struct evhttp_request *request, enum protocol protocol,
     struct evbuffer *question, exchange_answer *answer)
 {
+	struct evhttp_connection *connection = evhttp_request_get_connection(request);
 	struct exchange *x = begin(site, request);
+	struct endpoint client = {0};
 
 	if (x == NULL) {
 		refuse(request);
 		return;
 	}
+	if (protocol == PROTOCOL_REST && connection != NULL)
+		endpoint_of(
+		    bufferevent_getfd(evhttp_connection_get_bufferevent(connection)), &client);
 	x->answer = answer;
-	x->inside =
-	    inside_ask(site->base, site->server, site->user, protocol, question, on_answer, x);
+	x->inside = inside_ask(
+	    site->base, site->server, site->user, client, protocol, question, on_answer, x);
 	if (x->inside == NULL)
 		refuse(end(x));
 }

@@ -184,13 +184,13 @@ inside_connect(struct event_base *base, struct server *server, const struct list
 
 struct inside *
 inside_ask(struct event_base *base, struct server *server, const struct inside_user *user,
-    enum protocol protocol, struct evbuffer *question, inside_done *done, void *context)
+    struct endpoint client, enum protocol protocol, struct evbuffer *question, inside_done *done,
+    void *context)
 {
 	const struct inside_user *as = user != NULL ? user : &nobody;
 	const struct listener *from = protocol == PROTOCOL_REST ? &as->rest : &as->text;
 	struct inside *inside = malloc(sizeof(*inside));
-	struct bufferevent *io =
-	    inside != NULL ? inside_connect(base, server, from, (struct endpoint){0}) : NULL;
+	struct bufferevent *io = inside != NULL ? inside_connect(base, server, from, client) : NULL;
 
 	if (io == NULL) {
 		free(inside);

@@ -25,10 +25,11 @@ struct server;
 /* Is called once, with the whole answer, or with NULL where there was none in time. Whoever asked must not free the question then. */
 typedef void inside_done(void *context, struct evbuffer *answer);
 
-/* Asks a worker of SERVER a question of one command in PROTOCOL (REST or text), which is moved out of QUESTION. NULL where that is impossible. */
+/* Asks a worker of SERVER a question of one command in PROTOCOL (REST or text), which is moved out of QUESTION. NULL where that is impossible.
+ * CLIENT is as for inside_connect, or zero. */
 struct inside *inside_ask(struct event_base *base, struct server *server,
-    const struct inside_user *user, enum protocol protocol, struct evbuffer *question,
-    inside_done *done, void *context);
+    const struct inside_user *user, struct endpoint client, enum protocol protocol,
+    struct evbuffer *question, inside_done *done, void *context);
 
 /* Forgets the question: DONE is not called. Leaves NULL. */
 void inside_cancel(struct inside **inside);

@@ -202,8 +202,8 @@ ask(struct recorder *r, const char *group, inside_done *done)
 		return false;
 	r->asked_ms = steady_now(r->server);
 	if (evbuffer_add_printf(question, "stats %s\r\n", group) > 0)
-		r->question =
-		    inside_ask(r->base, r->server, NULL, PROTOCOL_TEXT, question, done, r);
+		r->question = inside_ask(r->base, r->server, NULL, (struct endpoint){0},
+		    PROTOCOL_TEXT, question, done, r);
 	evbuffer_free(question);
 	return r->question != NULL;
 }
