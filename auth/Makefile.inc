@@ -8,6 +8,7 @@ auth_libauth_a_SOURCES = \
 	auth/audited_keys.c auth/audited_keys.h \
 	auth/auth_sasl.c auth/auth_sasl.h \
 	auth/denials.c auth/denials.h \
+	auth/failed_logins.c auth/failed_logins.h \
 	auth/image_variables.c auth/image_variables.h \
 	auth/login_cache.c auth/login_cache.h \
 	auth/login_file.c auth/login_file.h \

@@ -4,6 +4,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "auth/failed_logins.h"
 #include "base/atomics.h"
 #include "base/monotonic.h"
 
@@ -92,6 +93,7 @@ audit_failed_login(const char *from, struct slice name)
 {
 	const struct slice nobody = SLICE_LITERAL("");
 
+	failed_logins_add(from, name, monotonic_ms());
 	if (name.len > 0)
 		audit(LOG_LEVEL_WARN, nobody, from, "login of '%.*s' refused", (int)name.len,
 		    name.ptr);

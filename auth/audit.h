@@ -31,7 +31,7 @@ void audit_flush(struct slice user, const char *from, const char *command, bool 
 /* Logs EDIT, the summary of a change of users by an ACL command. These lines have their own limit too. */
 void audit_acl_change(struct slice user, const char *from, struct slice edit);
 
-/* Logs a failed login by the client at FROM. NAME is an existing user, or empty. */
+/* Logs and counts a failed login by the client at FROM. NAME is an existing user, or empty. */
 void audit_failed_login(const char *from, struct slice name);
 
 #endif

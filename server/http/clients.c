@@ -91,6 +91,7 @@ put_node(struct json *j, struct source *s, struct slice name)
 	json_close(j, '}');
 	put_list(j, s, "clients", "client");
 	put_list(j, s, "keys", "key");
+	put_list(j, s, "failed_logins", "login");
 	json_close(j, '}');
 }
 

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "auth/failed_logins.h"
+#include "base/monotonic.h"
 #include "proto/escape.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
@@ -170,6 +172,30 @@ tell_uses(struct stats_sink *sink, struct listing *l)
 }
 
 static void
+tell_failed_logins(struct stats_sink *sink, const struct listing *l)
+{
+	struct failed_logins all[FAILED_LOGINS_MAX];
+	const unsigned count = failed_logins_copy(all, monotonic_ms());
+	const uint64_t now = monotonic_ms(); /* after every last_ms */
+	char rank[24], text[ESCAPED_MAX(sizeof(all[0].user))];
+
+	for (unsigned i = 0; i < count; i++) {
+		const struct failed_logins *f = &all[i];
+		const struct stats_label *label = &(struct stats_label){
+		    "login", {rank, (size_t)snprintf(rank, sizeof(rank), "login:%u", i + 1)}};
+
+		STAT_TEXT(host, TEXT, "", slice_of_string(f->host[0] != '\0' ? f->host : "unix"),
+		    "IP address");
+		STAT(port, GAUGE, "number", f->port, "port of the last attempt");
+		if (l->view.shows_users)
+			STAT_TEXT(user, TEXT, "", escaped(text, slice_of_string(f->user)),
+			    "user name, if that user exists");
+		STAT(failures, GAUGE, "logins", f->count, "failed logins");
+		STAT(age, GAUGE, "seconds", (now - f->last_ms) / 1000, "time since the last one");
+	}
+}
+
+static void
 tell(struct conn *c, struct stats_sink *sink)
 {
 	const struct server *server = c->worker->server;
@@ -198,6 +224,7 @@ tell(struct conn *c, struct stats_sink *sink)
 		tell_clients(sink, l);
 	if (is_ready && l->view.shows_keys)
 		tell_uses(sink, l);
+	tell_failed_logins(sink, l);
 	free(l);
 }
 

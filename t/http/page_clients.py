@@ -3,6 +3,7 @@
 
 import os
 import sys
+import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import browser
@@ -10,14 +11,32 @@ import testlib
 import web
 from client_load import exchange, named, repeating
 from dashboard import Page
+from passwords import hashed
 from resp import encode
 
 MARKUP = "<img/src=x/onerror=alert(\"'1\")>"
+OPTIONS = ["-m", "64", "-t", "1", "--http=127.0.0.1:0", "-v"]
+
+
+def failed_logins(page):
+    with tempfile.NamedTemporaryFile("w") as users:
+        users.write("ops %s read,write,dump,administer\n" % hashed("secret"))
+        users.flush()
+        with testlib.Server(*OPTIONS, "--users=" + users.name, user="root") as server, server.connect() as c:
+            for user in "ops", "ops", MARKUP:
+                assert c.ask(encode("AUTH", user, "wrong")).startswith(b"-WRONGPASS")
+            page.open("http://127.0.0.1:%d/#clients" % web.http_port(server))
+            page.wait_headline("Log in to see the dashboard")
+            page.log_in("ops", "secret", "The server is up")
+            address = "127.0.0.1:%d" % c.socket.getsockname()[1]
+            expected = [[address, "ops", "2"], [address, "\u2013", "1"]]
+            testlib.wait_for_value(lambda: [row[:3] for row in page.rows("#login-rows")], expected, "the failed logins")
+            page.keep("failed-logins")
 
 
 def main():
     starting = Page()
-    with testlib.Cluster(2, ["-m", "64", "-t", "1", "--http=127.0.0.1:0", "-v"]) as cluster, starting as page:
+    with testlib.Cluster(2, OPTIONS) as cluster, starting as page:
         pool = [named(node, MARKUP, "<b>lib") for node in cluster.nodes]
         text = cluster.nodes[1].connect()
         named(cluster.nodes[0], "worker", "redis-py").send(encode("BLPOP", "jobs", 0))
@@ -40,6 +59,7 @@ def main():
             page.keep("keys-load")
         assert page.run("return document.querySelectorAll('#senders :is(img, b), #client-rows :is(img, b)').length") == 0
         assert not page.messages()
+        failed_logins(page)
 
 
 if __name__ == "__main__":

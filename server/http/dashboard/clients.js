@@ -47,12 +47,23 @@ function showSenders(keys) {
 	put($("senders-note"), clientsAbsence() || clientOmissions() || ($("senders").children.length ? "" : "No client sent these keys in the last second."));
 }
 
+function showFailedLogins(nodes) {
+	const failures = seen => sum(seen, one => one.failures);
+	const all = [...collect(nodes.flatMap(node => node.failed_logins), one => JSON.stringify([one.host, one.user])).values()].sort((a, b) => failures(b) - failures(a));
+	$("failed-logins").hidden = !all.length;
+	list($("login-rows"), all.slice(0, CLIENT_ROWS).map(seen => {
+		const [last] = seen.sort((a, b) => a.age - b.age);
+		return [clientAddress(last), last.user ?? NONE, number(failures(seen)), age(last.age) + " ago"];
+	}));
+}
+
 VIEWS.set("clients", {needs: [callers], show: () => {
 	const nodes = measured(), clients = mergeClients(nodes.flatMap(node => node.clients));
 	const total = name => sum(clients, one => one[name]) + sum(nodes, node => node.others[name]);
 	list($("client-rows"), clients.slice(0, CLIENT_ROWS).map(one => [clientAddress(one), one.name ?? NONE, one.user ?? NONE, clientLibrary(one),
 		number(one.request_rate), bytes(one.byte_rate_in), bytes(one.byte_rate_out), ...["connections", "close_rate", "blocked", "slow"].map(name => number(one[name]))]));
 	put($("clients-total"), nodes.length ? "last second: " + number(total("request_rate")) + " req/s on " + plural(total("connections"), "connection") : "");
+	showFailedLogins(nodes);
 	put($("clients-note"), clientOmissions());
 	put($("client-rows-note"), clientsAbsence() || (!nodes.length ? "" : !clients.length ? "No client is connected."
 		: nodes.every(node => node.shows_users) ? "" : "User names require the permission administer."));
