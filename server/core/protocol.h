@@ -41,6 +41,9 @@ typedef void calls_visitor(
 /* KEY is a name in the store, and lives during the call. */
 typedef void request_key_visitor(void *context, struct slice key);
 
+/* protocol_ops.inspect stops after so many keys, because it cannot yield as a multi-get does. */
+#define INSPECTED_KEYS_MAX 4096u
+
 /* What a client has said about itself. NULL: nothing. */
 struct client_names {
 	const char *name, *library, *version;

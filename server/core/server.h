@@ -186,6 +186,12 @@ struct cluster_hooks {
 	struct stats_cursor *(*gather)(
 	    struct conn *c, const char *group, const struct memory_question *q);
 
+	/* For `stats clients`: whether the link C comes from a sidecar, and the number of requests in
+	 * FRAMES, which that link has executed. VISIT is a request_key_visitor. */
+	bool (*is_sidecar)(const struct conn *c);
+	uint64_t (*inspect_sidecar)(const struct conn *c, struct slice frames,
+	    void (*visit)(void *context, struct slice key), void *context);
+
 	/* Returns what W knows of the cluster (cluster/health/facts.h), with this node at *SELF. The
 	 * caller frees it within the turn. NULL if memory is out. */
 	struct facts *(*facts)(struct worker *w, unsigned *self);

@@ -446,7 +446,7 @@ clients_of_nodes(struct stats_out *out)
 {
 	struct conn *c = out->conn;
 
-	if (c->worker->cluster == NULL)
+	if (c->worker->cluster == NULL || c->worker->server->settings->sidecar)
 		clients(out, SLICE_LITERAL(""));
 	else if (may_list_clients(out, true))
 		answer_long(out, c->worker->server->cluster_hooks->gather(c, "clients", NULL));

@@ -441,6 +441,8 @@ static const struct cluster_hooks cluster_hooks = {
     .permits_high_databases = high_databases_ask,
     .stats_groups = stats_groups,
     .gather = membership_gather,
+    .is_sidecar = attached_is_sidecar,
+    .inspect_sidecar = attached_inspect,
     .routes = &forward_routes,
 };
 

@@ -74,7 +74,9 @@ client_meter_free(struct client_meter **meter)
 static bool
 is_client(const struct conn *c)
 {
-	return !c->inner && !c->linked && !is_importer(c->from) && !conn_is_monitoring(c);
+	if (c->linked)
+		return c->worker->server->cluster_hooks->is_sidecar(c);
+	return !c->inner && !is_importer(c->from) && !conn_is_monitoring(c);
 }
 
 static void
@@ -94,7 +96,7 @@ update_row(struct conn *c)
 	struct client_row *row;
 
 	memcpy(id.address, c->endpoint.address, sizeof(id.address));
-	copy_text(id.protocol, sizeof(id.protocol), protocol->name);
+	copy_text(id.protocol, sizeof(id.protocol), c->linked ? "sidecar" : protocol->name);
 	if (user.len > 0 && !slice_is(user, USER_ANYBODY))
 		memcpy(id.user, user.ptr, MIN(user.len, sizeof(id.user) - 1));
 	if (c->session != NULL) {
@@ -127,8 +129,9 @@ count_connection(struct conn *c)
 void
 client_meter_closed(struct conn *c)
 {
+	/* The HTTP thread connects for each request, whatever its own client does. */
 	if (c->worker->meter != NULL && is_client(c))
-		update_row(c)->load.closed++;
+		update_row(c)->load.closed += c->from == NULL || !c->from->trusted;
 }
 
 /* ---------------------------------------------------------------- requests */
@@ -149,6 +152,15 @@ count_key(void *context, struct slice key)
 	client_table_use(m->current, s->row, key, s->conn->endpoint.port, m->distance);
 }
 
+static void
+add_requests(const struct sample *s, uint64_t requests)
+{
+	const uint64_t weight = requests * s->conn->worker->meter->distance;
+
+	s->row->load.requests += weight;
+	port_vote_add(&s->row->busiest, s->conn->endpoint.port, weight);
+}
+
 /* protocol_ops.inspect for a protocol whose parser changes nothing. */
 static size_t
 inspect_by_parsing(
@@ -163,7 +175,9 @@ inspect_by_parsing(
 		return 0;
 	if (command_infos[cmd.op].flags & (CMD_KEY | CMD_KEYS))
 		visit(context, cmd.key);
-	while ((command_infos[cmd.op].flags & CMD_KEYS) && cmd.rest.len > 0)
+	if (!(command_infos[cmd.op].flags & CMD_KEYS))
+		return cmd.used;
+	for (unsigned n = 1; n < INSPECTED_KEYS_MAX && cmd.rest.len > 0; n++)
 		visit(context, slice_take_until(&cmd.rest, ' '));
 	return cmd.used;
 }
@@ -175,12 +189,10 @@ count_requests(struct sample *s, struct slice input, size_t consumed)
 	const struct conn *c = s->conn;
 	auto const inspect =
 	    protocol_of(c)->inspect != NULL ? protocol_of(c)->inspect : inspect_by_parsing;
-	const uint64_t weight = c->worker->meter->distance;
 
 	for (size_t at = 0, used = 1; at < consumed && used > 0; at += used) {
 		used = inspect(c, slice_of(input.ptr + at, input.len - at), count_key, s);
-		s->row->load.requests += weight;
-		port_vote_add(&s->row->busiest, c->endpoint.port, weight);
+		add_requests(s, 1);
 	}
 }
 
@@ -207,7 +219,11 @@ count_input(struct conn *c, enum conn_state state, struct slice input, size_t co
 	if (consumed < LARGE_INPUT)
 		s.row->load.bytes_in += consumed * m->distance;
 	/* A report can take the commands behind its own. In other states a request continues. */
-	if ((state == CONN_COMMANDS || state == CONN_REPORT) && protocol_of(c)->name != NULL)
+	if (c->linked)
+		add_requests(&s,
+		    c->worker->server->cluster_hooks->inspect_sidecar(
+			c, slice_of(input.ptr, consumed), count_key, &s));
+	else if ((state == CONN_COMMANDS || state == CONN_REPORT) && protocol_of(c)->name != NULL)
 		count_requests(&s, input, consumed);
 	m->units += 1 + s.keys / KEYS_PER_UNIT;
 	if (m->units >= UNITS_PER_DOUBLING) {

@@ -3,6 +3,7 @@
 #ifndef SERVER_MEMBERSHIP_SIDECAR_ATTACHED_H
 #define SERVER_MEMBERSHIP_SIDECAR_ATTACHED_H
 
+#include "server/core/protocol.h"
 #include "server/link/link.h"
 
 struct stats_sink;
@@ -21,6 +22,11 @@ bool attached_has_quorum(struct worker *w);
 
 /* `stats sidecar`, on a node or a sidecar. */
 void attached_tell_stats(struct conn *c, struct stats_sink *sink);
+
+/* inspect.c: cluster_hooks.is_sidecar and inspect_sidecar. */
+bool attached_is_sidecar(const struct conn *c);
+uint64_t attached_inspect(
+    const struct conn *c, struct slice frames, request_key_visitor *visit, void *context);
 
 /* screen.c: link_hooks.from_sidecar. */
 link_handler screen_frame;

@@ -2,6 +2,7 @@
 #include "server/resp/admin/inspect.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "cluster/key_encode.h"
 #include "proto/resp/keys.h"
@@ -18,9 +19,10 @@ visit_keys(
 	const struct resp_keys keys = resp_row_is_movable(row)
 	    ? resp_movable_keys(row, reader, cmd->resp.argc)
 	    : resp_row_keys(row, NULL, cmd->resp.argc);
+	const uint32_t count = MIN(keys.count, INSPECTED_KEYS_MAX);
 	char name[KEY_NAME_MAX];
 
-	for (uint32_t word = 0, i = 0; i < keys.count && word < cmd->resp.argc; word++) {
+	for (uint32_t word = 0, i = 0; i < count && word < cmd->resp.argc; word++) {
 		const struct slice key = resp_read(&reader);
 
 		if (word != resp_keys_index(row, keys, i))
@@ -32,21 +34,27 @@ visit_keys(
 }
 
 size_t
-resp_inspect(const struct conn *c, struct slice window, request_key_visitor *visit, void *context)
+resp_inspect_in(unsigned db, struct slice window, request_key_visitor *visit, void *context)
 {
-	const struct resp_limits limits = {conn_command_max(c), false};
+	const struct resp_limits limits = {.command_max = INT32_MAX};
 	struct parse_error error;
 	struct command cmd;
 	char *text = NULL;
 
-	if (c->session == NULL || resp_parse(window, &limits, NULL, &cmd, &error) != PARSE_COMMAND)
+	if (resp_parse(window, &limits, NULL, &cmd, &error) != PARSE_COMMAND)
 		return 0;
 	if (!(resp_row(cmd.op)->flags & CMD_KEY))
 		return cmd.used;
 	if (!resp_is_inline(cmd.resp.bytes) || (text = malloc(cmd.resp.bytes.len)) != NULL)
-		visit_keys(&cmd, text, resp_db(c), visit, context);
+		visit_keys(&cmd, text, db, visit, context);
 	free(text);
 	return cmd.used;
+}
+
+size_t
+resp_inspect(const struct conn *c, struct slice window, request_key_visitor *visit, void *context)
+{
+	return c->session != NULL ? resp_inspect_in(resp_db(c), window, visit, context) : 0;
 }
 
 struct client_names
