@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "ringctl/commands/commands.h"
 #include "ringctl/key_text.h"
 
 #define SHOWN       20u
@@ -85,6 +86,9 @@ measure(struct answers *all)
 			waits |= is_measuring(all->stats[i]);
 	}
 	for (unsigned i = 0; i < all->count; i++) {
+		/* An old node lacks the group on its peer port, and a login would not help. */
+		if (all->stats[i] == NULL && all->why[i] == client_needs_user)
+			all->why[i] = client_unsupported;
 		if (all->stats[i] == NULL || (all->why[i] = why_useless(all->stats[i])) == NULL)
 			continue;
 		json_decref(all->stats[i]);
@@ -92,17 +96,13 @@ measure(struct answers *all)
 	}
 }
 
+/* Asks the nodes of T, which it takes over, or the server of O if T is NULL. */
 static struct answers
-ask_all(const struct options *o)
+ask_all(const struct options *o, struct topology *t)
 {
-	struct answers all = {.o = o, .group = "clients", .count = 1};
-	json_t *cluster = client_cluster_if_any(o, &all.t);
+	struct answers all = {.o = o, .group = "clients", .t = t};
 
-	if (cluster == NULL)
-		all.t = NULL;
-	else
-		all.count = (unsigned)topology_count(all.t);
-	json_decref(cluster);
+	all.count = t != NULL ? (unsigned)topology_count(t) : 1;
 	measure(&all);
 	return all;
 }
@@ -198,16 +198,64 @@ heaviest(json_t *clients, size_t n)
 
 /* ---------------------------------------------------------------- clients */
 
+/* Adds the failed logins in STATS to LOGINS, which has an entry for each host and user. */
+static void
+add_failed_logins(json_t *logins, json_t *stats)
+{
+	const char *host;
+
+	for (long long rank = 1; (host = statistic(stats, "login", rank, "host")) != NULL; rank++) {
+		const char *user = statistic(stats, "login", rank, "user");
+		const json_int_t age = figure_number(statistic(stats, "login", rank, "age"));
+		const json_int_t port = figure_number(statistic(stats, "login", rank, "port"));
+		char identity[512];
+		json_t *one;
+
+		(void)snprintf(identity, sizeof(identity), "%s %s", host, user != NULL ? user : "");
+		if (json_object_get(logins, identity) == NULL)
+			(void)json_object_set_new(logins, identity,
+			    json_pack(
+				"{s:o, s:o}", "host", key_text(host), "user", key_text(user)));
+		one = json_object_get(logins, identity);
+		if (json_object_get(one, "age") == NULL || age < number_in(one, "age"))
+			(void)json_object_update_new(
+			    one, json_pack("{s:I, s:I}", "port", port, "age", age));
+		add_number(
+		    one, "failures", figure_number(statistic(stats, "login", rank, "failures")));
+	}
+}
+
+/* Returns the N hosts and users with the most failed logins. */
+static json_t *
+failed_logins_of(const struct answers *all, size_t n)
+{
+	json_t *logins = json_object(), *list = json_array(), *one;
+	const char *identity;
+
+	for (unsigned i = 0; i < all->count; i++)
+		add_failed_logins(logins, all->stats[i]);
+	json_object_foreach(logins, identity, one)(void) json_array_append(list, one);
+	json_decref(logins);
+	return first_of(list, n, "failures");
+}
+
 json_t *
 run_clients(const struct options *o, const struct arguments *a, enum status *status UNUSED)
 {
 	const uint32_t n = wanted_number(a, SHOWN, CLIENTS_MAX, "clients");
-	struct answers all = ask_all(o);
-	json_t *clients, *total;
+	struct topology *t;
+	json_t *cluster = client_cluster_if_any(o, &t), *clients, *total, *logins;
+	const bool at_sidecar = cluster != NULL && is_sidecar(o, cluster);
+	struct answers all;
 	json_int_t workers_missing = 0;
 	bool shows_users = true;
 
+	if (at_sidecar)
+		topology_free(&t);
+	all = ask_all(o, cluster != NULL ? t : NULL);
+	json_decref(cluster);
 	answers_require_one(&all, STATUS_NO_SERVER);
+	logins = failed_logins_of(&all, n);
 	clients = json_object();
 	total = json_object();
 	for (unsigned i = 0; i < all.count; i++) {
@@ -224,18 +272,18 @@ run_clients(const struct options *o, const struct arguments *a, enum status *sta
 		workers_missing += figure_number(text_in(stats, "workers_missing"));
 		shows_users &= strcmp(string_in(stats, "shows_users"), "0") != 0;
 	}
-	return json_pack("{s:o, s:o, s:b, s:I, s:o}", "total", total, "clients",
-	    heaviest(clients, n), "shows_users", shows_users, "workers_missing", workers_missing,
-	    "not_asked", answers_forget(&all));
+	return json_pack("{s:o, s:o, s:o, s:b, s:b, s:I, s:o}", "total", total, "clients",
+	    heaviest(clients, n), "failed_logins", logins, "sidecar", at_sidecar, "shows_users",
+	    shows_users, "workers_missing", workers_missing, "not_asked", answers_forget(&all));
 }
 
-/* The host, with the port of the connection that the client's busiest node reports. */
+/* The host, with the port of a failed login, or that which the client's busiest node reports. */
 static json_t *
 address_text(json_t *client)
 {
 	const char *host = string_in(client, "host");
-	const long long port =
-	    number_in(json_array_get(json_object_get(client, "nodes"), 0), "port");
+	json_t *busiest = json_array_get(json_object_get(client, "nodes"), 0);
+	const long long port = number_in(busiest != NULL ? busiest : client, "port");
 
 	if (port == 0)
 		return json_string(host);
@@ -299,11 +347,34 @@ print_table(json_t *clients)
 	json_decref(rows);
 }
 
+static void
+print_failed_logins(json_t *logins, bool shows_users)
+{
+	json_t *one;
+	size_t i;
+
+	json_array_foreach(logins, i, one)
+	{
+		json_t *address = address_text(one);
+
+		(void)printf(
+		    "%sFailed logins from %s", i == 0 ? "\n" : "", json_string_value(address));
+		if (text_in(one, "user") != NULL)
+			(void)printf(" with a wrong password for user %s", text_in(one, "user"));
+		else if (shows_users)
+			(void)printf(" as an unknown user");
+		(void)printf(
+		    ": %lld, last %lld s ago\n", number_in(one, "failures"), number_in(one, "age"));
+		json_decref(address);
+	}
+}
+
 void
 print_clients(json_t *result)
 {
 	json_t *total = json_object_get(result, "total");
 	json_t *clients = json_object_get(result, "clients"), *one;
+	const bool shows_users = json_is_true(json_object_get(result, "shows_users"));
 	long long unlisted = number_in(total, "connections");
 	size_t i;
 
@@ -315,7 +386,14 @@ print_clients(json_t *result)
 	if (unlisted > 0)
 		(void)printf(
 		    "and %lld more connections; ringctl clients N shows N clients\n", unlisted);
-	if (json_is_false(json_object_get(result, "shows_users")))
+	if (json_is_true(json_object_get(result, "sidecar")))
+		(void)puts(
+		    "These are the clients of this sidecar. Ask a node for those of the cluster.");
+	else if (find_by(clients, "protocol", SLICE_LITERAL("sidecar")) != NULL)
+		(void)puts(
+		    "To see the clients behind a sidecar, run ringctl -s SIDECAR clients on its host.");
+	print_failed_logins(json_object_get(result, "failed_logins"), shows_users);
+	if (!shows_users)
 		(void)puts("The names of other users require the permission administer.");
 	if (number_in(result, "workers_missing") > 0)
 		(void)printf("Worker threads that were too busy to report their clients: %lld. "
@@ -351,12 +429,17 @@ json_t *
 key_clients_ask(const struct options *o, json_t *keys)
 {
 	struct answers all;
-	json_t *one;
+	struct topology *t;
+	json_t *cluster, *one;
+	const char *why;
 	size_t i;
 
 	if (json_array_size(keys) == 0)
 		return json_array();
-	all = ask_all(o);
+	/* The keys are known already, so no failure may end the command now. */
+	cluster = client_cluster_try(o, &t, &why);
+	all = ask_all(o, cluster != NULL ? t : NULL);
+	json_decref(cluster);
 	json_array_foreach(keys, i, one)(void)
 	    json_object_set_new(one, "clients", clients_of_key(&all, string_in(one, "key")));
 	return answers_forget(&all);

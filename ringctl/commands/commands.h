@@ -20,6 +20,9 @@ void health_holders(
 /* Returns the lowest status of TROUBLES, or STATUS_OK. */
 enum status health_status(json_t *troubles);
 
+/* Whether STATS, the reply to `stats cluster`, come from a sidecar. */
+bool is_sidecar(const struct options *o, json_t *stats);
+
 /* Returns the trouble of NODE, whose journal is in STATE, or NULL if there is none. STATE may be NULL. */
 json_t *health_of_journal(struct slice node, const char *state, long long behind_seconds);
 

@@ -645,8 +645,7 @@ member_ready(json_t *stats, struct slice name, enum status *status)
 	    node_figure(stats, name, "health_reason"));
 }
 
-/* Whether STATS, the reply to `stats cluster`, come from a sidecar. */
-static bool
+bool
 is_sidecar(const struct options *o, json_t *stats)
 {
 	const char *self = json_string_value(json_object_get(stats, "self")), *why;

@@ -5,6 +5,7 @@ import base64
 import contextlib
 import json
 import os
+import re
 import socket
 import struct
 import sys
@@ -163,6 +164,51 @@ def permissions_and_names():
                 shown = until(lambda: run("reader", "hotkeys").stdout, lambda text: "[2J" in text, "the hot key")
                 assert odd not in shown and "Clients are not shown: " in shown, shown
 
+            # These failures are over before anybody asks.
+            redis, text = server.connect(), server.connect()
+            for user in "app", "app", "a-secret":
+                assert redis.ask(encode("AUTH", user, "wrong")).startswith(b"-WRONGPASS")
+            assert text.set(b"auth", b"app wrong").startswith(b"CLIENT_ERROR")
+            assert web.ask(web.http_port(server), "/v1/clients", Authorization="Basic " + base64.b64encode(b"app:wrong").decode())[0] == 401
+            shown = run("ops", "clients").stdout
+            assert re.search(r"^Failed logins from 127.0.0.1:\d+ with a wrong password for user app: 4, last \d+ s ago$", shown, re.M), shown
+            assert "from 127.0.0.1:%d as an unknown user: 1," % redis.socket.getsockname()[1] in shown and "secret" not in shown, shown
+            logins = json.loads(run("clerk", "clients", "--json").stdout)["failed_logins"]
+            assert [(one["host"], one["user"], one["failures"]) for one in logins] == [("127.0.0.1", None, 5)], logins
+            logins = json.loads(get("ops")[2])["nodes"][0]["failed_logins"]
+            assert [(one.get("user"), one["failures"]) for one in logins] == [("app", 4), (None, 1)], logins
+
+
+def sidecars_and_rest_are_clients():
+    with testlib.Cluster(1, OPTIONS) as cluster, tempfile.NamedTemporaryFile("w") as secret:
+        node = cluster.nodes[0]
+        secret.write(ringctl(node, "-S", cluster.secret.name, "sidecar-secret").stdout)
+        secret.flush()
+        with testlib.Server("--sidecar", "--join=" + cluster.list[0].split("=")[1], "--secret=" + secret.name) as sidecar:
+            testlib.wait_for(lambda: sidecar.stats("sidecar")["reachable_nodes"] == "1", "the sidecar's link")
+            redis, text = named(sidecar, "web"), sidecar.connect()
+
+            def one_round():
+                exchange(redis, encode("SET", b"hot\xff", "v") * 10, b"+OK\r\n" * 10)
+                exchange(text, b"".join(b"get warm%d\r\n" % n for n in range(5)), b"END\r\n" * 5)
+                assert web.ask(web.http_port(node), "/v1/cache/cold")[0] == 404
+
+            def has_ratio(result):
+                found = by_name(result)
+                return {"sidecar", "rest"} <= set(found) and near(found["sidecar"]["request_rate"], 15 * found["rest"]["request_rate"])
+
+            def senders():
+                keys = json.loads(ringctl(node, "hotkeys", "--json").stdout)["keys"]
+                return {key["key"]: [client["protocol"] for client in key["clients"]] for key in keys}
+
+            with repeating(one_round):
+                found = by_name(until(lambda: json.loads(ringctl(node, "clients", "--json").stdout), has_ratio, "the ratio"))
+                assert (found["sidecar"]["host"], found["rest"]["host"], found["rest"]["close_rate"]) == ("127.0.0.1", "127.0.0.1", 0), found
+                until(senders, lambda keys: keys.get("hot%FF") == keys.get("warm0") == ["sidecar"], "the senders")
+                assert "behind a sidecar" in ringctl(node, "clients").stdout
+                own = json.loads(ringctl(sidecar, "clients", "--json").stdout)
+                assert own["sidecar"] and {"web", "memcached"} <= set(by_name(own)) and "sidecar" not in by_name(own), own
+
 
 def hidden_with_x():
     with testlib.ringcached([*OPTIONS, "-X"]) as server, server.connect() as c:
@@ -173,4 +219,4 @@ def hidden_with_x():
 
 if __name__ == "__main__":
     testlib.run_each([each_protocol_counts_at_its_node, samples_keep_the_ratio_and_the_table_is_bounded, blocked_and_slow_on_a_unix_socket,
-                      permissions_and_names, hidden_with_x], testlib.arguments_of(__doc__), lambda story: story())
+                      permissions_and_names, sidecars_and_rest_are_clients, hidden_with_x], testlib.arguments_of(__doc__), lambda story: story())
