@@ -111,6 +111,19 @@ def samples_keep_the_ratio_and_the_table_is_bounded():
         assert len(result["clients"]) == 200 and 602 <= result["total"]["connections"] <= 605, result["total"]
 
 
+def a_huge_request_is_inspected_in_part():
+    with testlib.ringcached(OPTIONS) as server, server.connect() as text, server.connect() as redis:
+        def one_round():
+            exchange(text, b"get" + b" a" * 4096 + b" late\r\n", b"END\r\n")
+            exchange(redis, encode("EXISTS", *["b"] * 4096, "late"), b":0\r\n")
+
+        def keys():
+            return {value for name, value in server.stats("clients").items() if name.endswith(":key")}
+
+        with repeating(one_round, 0.1):
+            assert until(keys, lambda found: found >= {"a", "b"}, "both keys") == {"a", "b"}
+
+
 def blocked_and_slow_on_a_unix_socket():
     with tempfile.TemporaryDirectory() as folder:
         path = folder + "/socket"
@@ -218,5 +231,6 @@ def hidden_with_x():
 
 
 if __name__ == "__main__":
-    testlib.run_each([each_protocol_counts_at_its_node, samples_keep_the_ratio_and_the_table_is_bounded, blocked_and_slow_on_a_unix_socket,
-                      permissions_and_names, sidecars_and_rest_are_clients, hidden_with_x], testlib.arguments_of(__doc__), lambda story: story())
+    testlib.run_each([each_protocol_counts_at_its_node, samples_keep_the_ratio_and_the_table_is_bounded, a_huge_request_is_inspected_in_part,
+                      blocked_and_slow_on_a_unix_socket, permissions_and_names, sidecars_and_rest_are_clients, hidden_with_x],
+                     testlib.arguments_of(__doc__), lambda story: story())
