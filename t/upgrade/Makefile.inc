@@ -4,6 +4,7 @@ SCRIPT_TESTS += \
 	t/upgrade/absent_rules.py \
 	t/upgrade/acl_rules.py \
 	t/upgrade/admin.py \
+	t/upgrade/clients.py \
 	t/upgrade/cluster.py \
 	t/upgrade/cluster_port.py \
 	t/upgrade/cluster_settings.py \
@@ -47,6 +48,7 @@ SCRIPT_TESTS += \
 
 # These require release 0.1.0.
 FULL_ONLY_TESTS += \
+	t/upgrade/clients.py \
 	t/upgrade/cluster.py \
 	t/upgrade/rolling.py \
 	t/upgrade/zones.py
