@@ -289,7 +289,6 @@ advise_on_invalid(struct buffer *text, const struct reading *r)
 {
 	const char *advice = advice_for(r->invalid), *name = r->invalid + 2;
 	struct closest closest;
-	unsigned longer = 0;
 
 	if (r->invalid_row != NULL) {
 		buffer_printf(text, "\n--%s %s", r->invalid_row->name,
@@ -298,19 +297,26 @@ advise_on_invalid(struct buffer *text, const struct reading *r)
 	}
 	buffer_printf(text, "\nunknown option %s; ", r->invalid);
 	closest_init(&closest, name);
-	for (const struct option_row *row = option_rows; row->name != NULL; row++) {
+	for (const struct option_row *row = option_rows; row->name != NULL; row++)
 		closest_offer(&closest, row->name);
-		if (advice == NULL && name[0] != '\0' &&
-		    strncmp(row->name, name, strlen(name)) == 0)
-			buffer_printf(
-			    text, "%s --%s", longer++ == 0 ? "did you mean" : " or", row->name);
-	}
-	if (longer > 0)
-		buffer_printf(text, "?");
-	else if (advice == NULL && name[0] != '\0' && closest_is_near(&closest))
+	if (advice == NULL && name[0] != '\0' && closest_is_near(&closest))
 		buffer_printf(text, "did you mean --%s?", closest.name);
 	else
 		buffer_printf(text, "%s", advice != NULL ? advice : SEE_HELP);
+}
+
+/* getopt lists the meanings of such an abbreviation itself. */
+static bool
+is_ambiguous(const struct reading *r)
+{
+	const char *name = r->invalid + 2;
+
+	if (r->invalid_row != NULL || r->invalid[1] != '-' || advice_for(r->invalid) != NULL)
+		return false;
+	for (const struct option_row *row = option_rows; row->name != NULL; row++)
+		if (strncmp(row->name, name, strlen(name)) == 0)
+			return true;
+	return false;
 }
 
 /* One message has all the advice, so that the second attempt works. */
@@ -333,7 +339,7 @@ mistakes_check_options(const struct option_syntax *syntax, int argc, char **argv
 	if (r.has_cluster_flag)
 		buffer_printf(&text,
 		    "\n-c is short for --check, which applies only to ringctl status; a cluster needs no option");
-	if (r.invalid[0] != '\0')
+	if (r.invalid[0] != '\0' && !is_ambiguous(&r))
 		advise_on_invalid(&text, &r);
 	if (text.len > 0)
 		die(STATUS_USAGE, "%.*s", (int)text.len - 1, text.data + 1);

@@ -202,7 +202,8 @@ apply(struct options *o, int letter, char *value)
 		(void)puts("ringctl " PACKAGE_VERSION);
 		exit(STATUS_OK);
 	default:
-		ASSERT(false); /* mistakes_check_options has refused all other letters */
+		/* mistakes_check_options has refused all else, and getopt has listed the meanings. */
+		die(STATUS_USAGE, "write more of the option's name");
 	}
 }
 
@@ -412,7 +413,7 @@ options_fit(struct options *o, const struct command *command)
 		o->wait = time_of("timeout", o->timeout_text, WAIT_MAX, "seconds", 1000);
 	else if (o->timeout_text != NULL)
 		o->timeout = time_of("timeout", o->timeout_text, 600000, "milliseconds", 1);
-	o->keeps_connections = has_word("status top", command->name);
+	o->keeps_connections = has_word("status top clients hotkeys", command->name);
 	o->has_timeout |= o->timeout_text != NULL;
 	o->has_wait = o->wait != 0;
 	o->job_wait = o->wait == 0 ? 600 : o->wait;

@@ -65,7 +65,7 @@ class Guesses(unittest.TestCase):
     def test_typing_errors(self):
         self.assert_hints({
             "stauts": r"did you mean ringctl status\?", "help stauts": r"ringctl status\?", "status --chek": r"did you mean --check\?",
-            "--sour x": "--source-hash or --source-user", "status -s": "--server requires a value", "status --check=1": "--check takes no value",
+            "--sour x": "'--source-hash' '--source-user'", "status -s": "--server requires a value", "status --check=1": "--check takes no value",
             "status -9": "unknown option -9", "config sett memory-limit 8": "usage: ringctl config set NAME", "nodes ad a": "did you mean add",
             "users lst": "did you mean list", "init cahce a": "did you mean cache"})
         self.assertIn("did you mean reset", self.ringctl("stats rest", status=1).stderr)
