@@ -355,17 +355,13 @@ print_failed_logins(json_t *logins, bool shows_users)
 
 	json_array_foreach(logins, i, one)
 	{
-		json_t *address = address_text(one);
-
-		(void)printf(
-		    "%sFailed logins from %s", i == 0 ? "\n" : "", json_string_value(address));
+		(void)printf("%sFailed logins from %s", i == 0 ? "\n" : "", string_in(one, "host"));
 		if (text_in(one, "user") != NULL)
 			(void)printf(" with a wrong password for user %s", text_in(one, "user"));
 		else if (shows_users)
 			(void)printf(" as an unknown user");
 		(void)printf(
 		    ": %lld, last %lld s ago\n", number_in(one, "failures"), number_in(one, "age"));
-		json_decref(address);
 	}
 }
 

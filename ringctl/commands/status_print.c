@@ -327,7 +327,7 @@ print_votes(json_t *votes, bool is_verbose)
 	if (last != NULL && (is_verbose || time(NULL) - number_in(last, "at") < RECENT_FAILOVER))
 		(void)printf("last failover: %s, %s ago, took %.3f s (%s)\n",
 		    string_in(last, "node"), age_of(number_in(last, "at"), age),
-		    (double)number_in(last, "us") / 1e6, failover_reason(last));
+		    (double)MAX(number_in(last, "us"), 1000) / 1e6, failover_reason(last));
 	if (json_is_true(json_object_get(votes, "authority"))) {
 		if (is_verbose)
 			(void)puts("coordinator: etcd");

@@ -82,7 +82,8 @@ give_up(const struct user_book *book, const char *why, struct slice error)
 
 	if (has_files(o))
 		die(STATUS_USAGE,
-		    "the users of %s are not cluster state (--cluster-users); " USE_A_FILE,
+		    "the users of %s are in a file, not cluster state (--cluster-users). Run this "
+		    "command on each node, and " USE_A_FILE ", as in the node's options",
 		    o->server);
 	if (error.len > 0)
 		reject(book, error);

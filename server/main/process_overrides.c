@@ -290,6 +290,15 @@ add_cluster_fields(const struct process *p, enum setting_id id, struct buffer *r
 	}
 }
 
+/* With the lock. -M is another way to set the policy. */
+static const char *
+origin_of(const struct live_settings *live, enum setting_id id, const char *value)
+{
+	if (id == SETTING_eviction && live->origin[id] == NULL && strcmp(value, "noeviction") == 0)
+		return live->origin[SETTING_evictions];
+	return live->origin[id];
+}
+
 static void
 add_setting(struct process *p, enum setting_id id, struct buffer *reply)
 {
@@ -302,7 +311,7 @@ add_setting(struct process *p, enum setting_id id, struct buffer *reply)
 	lock_take(&live->lock);
 	add_field(reply, name, "value", value);
 	add_field(reply, name, "origin",
-	    was_changed_by_command(p, id, value) ? "a command" : live->origin[id]);
+	    was_changed_by_command(p, id, value) ? "a command" : origin_of(live, id, value));
 	if (override_refusal(id) == NULL)
 		add_field(reply, name, "change", takes_effect_at_once(id) ? "live" : "restart");
 	if (settings_is_size(id))

@@ -103,6 +103,7 @@ def unset_returns_to_a_lower_limit():
 
 def refusals_are_announced():
     with filled("-M") as server, server.connect() as c:
+        assert "from the command line" in run_ringctl("config", "get", "eviction", at=server.port).stdout
         done = run_ringctl("config", "set", "memory-limit", "8m", at=server.port)
         assert re.search(r"will refuse writes that add data on \S+: 24,000 items take 2\d\.\d MiB .* would be 8.0 MiB", done.stderr), done
         assert "will evict" not in done.stderr

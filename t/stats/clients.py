@@ -184,8 +184,8 @@ def permissions_and_names():
             assert text.set(b"auth", b"app wrong").startswith(b"CLIENT_ERROR")
             assert web.ask(web.http_port(server), "/v1/clients", Authorization="Basic " + base64.b64encode(b"app:wrong").decode())[0] == 401
             shown = run("ops", "clients").stdout
-            assert re.search(r"^Failed logins from 127.0.0.1:\d+ with a wrong password for user app: 4, last \d+ s ago$", shown, re.M), shown
-            assert "from 127.0.0.1:%d as an unknown user: 1," % redis.socket.getsockname()[1] in shown and "secret" not in shown, shown
+            assert re.search(r"^Failed logins from 127.0.0.1 with a wrong password for user app: 4, last \d+ s ago$", shown, re.M), shown
+            assert "from 127.0.0.1 as an unknown user: 1," in shown and "secret" not in shown, shown
             logins = json.loads(run("clerk", "clients", "--json").stdout)["failed_logins"]
             assert [(one["host"], one["user"], one["failures"]) for one in logins] == [("127.0.0.1", None, 5)], logins
             logins = json.loads(get("ops")[2])["nodes"][0]["failed_logins"]

@@ -39,7 +39,7 @@ CAUSE(DISK_FAILING, "disk_failing", FAILING, WARN, "has a failing disk",
 CAUSE(DISK_SLOW, "disk_slow", FAILING, WARN, "has a slow or hung disk",
     "Writes wait or fail", "Check the disk of --data-dir")
 CAUSE(MEMORY_FULL, "memory_full", FAILING, WARN, "is out of memory",
-    "Writes that add data are refused",
+    "Writes that add data are refused, because no item may be evicted",
     "Delete keys, or raise the limit with: ringctl config set memory-limit SIZE")
 CAUSE(POOL_FULL, "pool_full", FAILING, WARN, "has a full pool",
     "Writes that add data to the pool are refused",
