@@ -48,6 +48,7 @@ def bad_input_changes_nothing(directory, _):
                               ("memory-limit=", "requires a value"), ("maxclients 9", "given twice"), ("max-item-size 1m", "would lose"),
                               ("notify-keyspace-events Q", "only the letters"), ("port 1", "belongs to one node"), ("dir /etc", "belongs to one node"),
                               ("log-file /etc/x", "belongs to one node"), ("users /dev/null", "controls access"), ("requirepass hunter2", "controls access"),
+                              ("http-browser yes", "reload the node"),
                               ("ssl_verify_mode 0", "controls access"), ("secret x", "is a secret"), ("ring slots", "split the cluster"),
                               ("replicas 2", "ringctl replicas"), ("pool a", "ringctl pools set"), ("hot_lru_pct 5", "no effect"),
                               ("disable-dumping no", "more than the node's own options"), ("enable-shutdown yes", "more than the node's own options")):
