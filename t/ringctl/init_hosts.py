@@ -214,10 +214,10 @@ def three_hosts(hosts):
     assert hosts.shell(" & ".join(starts) + "; wait").count("running as") == 3
     assert "PONG" in hosts.shell(f"{wait}; {ping}")
     assert hosts.client(url_in(output)).lpush("jobs", "mail") == 1
-    assert 3 <= connections_of(hosts, "ringctl status") <= 6
-    # With only the secret, the first node is also asked for the cluster's id.
+    # While the cluster settles, ringctl also asks on the peer ports, and nodes send news there that ends a connection's reuse.
+    testlib.wait_for(lambda: 3 <= connections_of(hosts, "ringctl status") <= 6, "two connections for each node")
     hosts.shell("cd ringcache-cluster && grep -v ^user ringctl.conf > secret.conf")
-    assert 3 <= connections_of(hosts, "ringctl --config=ringcache-cluster/secret.conf status") <= 7
+    testlib.wait_for(lambda: 3 <= connections_of(hosts, "ringctl --config=ringcache-cluster/secret.conf status") <= 6, "the same without a user")
     status = hosts.shell("ringctl status --check")
     assert status.startswith("healthy: ") and "durability: in effect" in status and len(status.splitlines()) <= 15, status
 
