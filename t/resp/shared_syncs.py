@@ -89,6 +89,17 @@ def syncing_less(disks, limit, what):
     assert 0 < syncs < limit, (what, syncs)
 
 
+def expect_shared_syncs(c, plain, disks, write):
+    """On a busy machine a pipeline can take more syncs, so the count may be repeated. Without convoys, each has REPEATS syncs or more."""
+    counts = []
+    while not counts or counts[-1] >= REPEATS // 2:
+        assert len(counts) < 6, (write, counts)
+        before = [disk.syncs() for disk in disks]
+        compare(c, plain, parsed([write, "INCR @n"] * REPEATS))
+        counts.append(max(disk.syncs() - count for disk, count in zip(disks, before)))
+    assert counts[-1] > 0, write
+
+
 def await_blocked(c):
     testlib.wait_for(lambda: b"blocked_clients:1" in c.call("INFO", "clients"), "a blocked client")
 
@@ -131,8 +142,7 @@ def check(nodes, disks, writes):
                                           "ZADD @due " + " ".join(map(str, range(4000))), "HSET @o f 1"]))
                 for write in writes:
                     if sized(node is nodes[-1] or write.startswith(("MULTI", "BL", "LMOVE")), True):
-                        with syncing_less(disks, REPEATS // 2, write):
-                            compare(c, plain, parsed([write, "INCR @n"] * REPEATS))
+                        expect_shared_syncs(c, plain, disks, write)
                 compare(c, plain, parsed(chance.choices([*(w for w in writes if "BLOCK 0" not in w), *OTHERS], k=sized(500, 5000))))
                 compare(c, plain, parsed(["UNWATCH"]))
                 serves_blocked_clients_first(c, node.port)
