@@ -173,7 +173,7 @@ def a_node_is_replaced(hosts, kind):
     assert "durability: in effect" in status and "Settings differ" not in status
     if application.is_cluster:
         hosts.shell(re.search("allow that pause: (.*)", output)[1])
-        hosts.shell("echo '%s' | ssh host4 tee -a /etc/default/ringcached-backup" % re.search('OPTIONS=".*"', output)[0])
+        hosts.shell("echo '%s' | ssh host4 tee -a /etc/default/ringcached-backup" % re.search(r'\bOPTIONS=".*"', output)[0])
     saved = hosts.shell("ssh host4 'set -a; . /etc/default/ringcached-backup; cd /var/lib/ringcached;"
                         " setpriv --reuid=ringcached ringctl backup all.rcb $OPTIONS'")
     assert f"saved {len(application.confirmed)} items" in saved and "all items are of one moment" in saved, saved
