@@ -45,6 +45,14 @@ def undisturbed(*servers):
         assert redis(c, "PING") == b"*2\r\n"
 
 
+def wait_voters(cluster):
+    """Choosing the voters begins an epoch. A worker that is busy meanwhile drops its replies, with their connections."""
+    def all_vote():
+        seen = stats(cluster[0], "cluster")
+        return all(seen.get(node.name + ":voters") == str(len(cluster.nodes)) for node in cluster.nodes)
+    testlib.wait_for(all_vote, "the voters")
+
+
 def spin(node, seconds):
     c = client(node)
     if c.ask(b"debugtime 0\r\n") == b"ERROR\r\n":
@@ -55,6 +63,7 @@ def spin(node, seconds):
 
 def a_busy_node_catches_up_before_logins():
     with Nodes(3, "-t", "1") as cluster:
+        wait_voters(cluster)
         a, _, c = cluster.nodes
         old, new, bystander = session(c), session(c), session(c)
         assert auth(c, "app", "app") == "OK"
@@ -70,6 +79,7 @@ def a_busy_node_catches_up_before_logins():
 
 def one_busy_worker_disconnects_nobody():
     with Nodes(3) as cluster:
+        wait_voters(cluster)
         clients = [client(cluster[0]) for _ in range(2)]
         with undisturbed(*cluster.nodes):
             for c in clients:
