@@ -42,6 +42,12 @@ distcheck() {
 }
 export -f distcheck
 
+# The full form of init_hosts.py runs Celery and Sidekiq.
+part_administration() {
+	run packages "$step_limit" script/bootstrap long && build_plain &&
+		tests long-administration build/plain check-larger PART=administration
+}
+
 part_full_plain() {
 	build_plain && tests long-full-plain build/plain check-plain-full
 }
