@@ -201,8 +201,7 @@ apply(struct options *o, int letter, char *value)
 	case 'V':
 		(void)puts("ringctl " PACKAGE_VERSION);
 		exit(STATUS_OK);
-	default:
-		/* mistakes_check_options has refused all else, and getopt has listed the meanings. */
+	default: /* an ambiguous name, whose meanings getopt has listed */
 		die(STATUS_USAGE, "write more of the option's name");
 	}
 }
