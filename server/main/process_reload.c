@@ -455,17 +455,18 @@ log_failure(const char *error)
 		    (unsigned)geteuid());
 }
 
-/* On an error, logs it, changes nothing and returns false. */
+/* On an error, logs it, changes nothing and returns false. *MUST_REPEAT is set if the users were not
+ * taken, because a command has used their files meanwhile. */
 static bool
-reload_settings(struct process *p)
+reload_files(struct process *p, bool *must_repeat)
 {
+	const uint64_t version =
+	    p->local_users != NULL ? local_users_file_version(p->local_users) : 0;
 	char error[CONFIG_ERROR_MAX];
 	struct settings fresh;
 	bool good;
 
-	if (p->configuration.path == NULL && p->settings.redis_conf == NULL &&
-	    !redis_arguments_exist(&p->configuration.arguments))
-		return true;
+	*must_repeat = false;
 	settings_init(&fresh);
 	if ((good = configuration_reload(&p->configuration, &fresh, error) &&
 		    resp_renames_accept(&p->configuration.users, error) && pools_accept(p, error) &&
@@ -477,8 +478,8 @@ reload_settings(struct process *p)
 	if (!good)
 		log_failure(error);
 	else if (p->local_users != NULL)
-		local_users_reload(
-		    p->local_users, &p->configuration.users, &p->configuration.user_sources);
+		*must_repeat = !local_users_reload(p->local_users, &p->configuration.users,
+		    &p->configuration.user_sources, version);
 	else if (p->logins != NULL)
 		logins_replace(p->logins, &p->configuration.users);
 	store_relaxed(&p->settings.config_reload_failed, !good);
@@ -487,6 +488,26 @@ reload_settings(struct process *p)
 	if (good && p->pools != NULL)
 		pools_reload(p->pools, &fresh); /* the other nodes may still refuse */
 	settings_fini(&fresh);
+	return good;
+}
+
+static bool
+reload_settings(struct process *p)
+{
+	constexpr unsigned ATTEMPTS = 10;
+	bool good = true, must_repeat = true;
+
+	if (p->configuration.path == NULL && p->settings.redis_conf == NULL &&
+	    !redis_arguments_exist(&p->configuration.arguments))
+		return true;
+	for (unsigned i = 0; must_repeat && i < ATTEMPTS; i++)
+		good = reload_files(p, &must_repeat);
+	if (must_repeat) {
+		log_error(
+		    "cannot reload the users, keeping the current ones: commands keep saving or "
+		    "loading their files; reload again");
+		store_relaxed(&p->settings.config_reload_failed, true);
+	}
 	store_relaxed(&p->settings.config_reloads, p->settings.config_reloads + 1);
 	return good;
 }

@@ -359,6 +359,19 @@ class Own(Case):
             self.reload()
             self.assertEqual([self.accepts("later"), self.accepts("added", "later")], [True, True])
 
+    def test_a_reload_that_races_with_a_save_brings_no_user_back(self):
+        self.conf.write_text("aclfile users.acl\n")
+        self.acl.write_text(f"user default on nopass {ALL}\n")
+        with self.serve("redis.conf") as server, Connection(self.port) as text:
+            admin = self.client()
+            for round_ in range(sized(40, 400)):
+                self.do(admin, "ACL SETUSER gone on nopass", "ACL SAVE")
+                reloads = text.stats()["config_reloads"]
+                server.process.send_signal(signal.SIGHUP)
+                self.assertEqual(admin.pipeline([["ACL", "DELUSER", "gone"], ["ACL", "SAVE"]]), [1, "OK"])
+                wait_for(lambda reloads=reloads: text.stats()["config_reloads"] != reloads, "the reload")
+                self.assertEqual(ask(admin, "ACL USERS"), [b"default"], round_)
+
     def test_a_reload_of_a_server_without_a_login(self):
         self.conf.write_text("")
         with self.serve("redis.conf") as server:

@@ -24,7 +24,8 @@ struct local_users {
 
 	/* Held throughout a change, also while it waits for a disk. */
 	struct lock change_lock;
-	struct buffer files GUARDED_BY(change_lock); /* their users; failed: these have no text */
+	struct buffer files GUARDED_BY(change_lock);   /* their users; failed: these have no text */
+	uint64_t file_version GUARDED_BY(change_lock); /* counts the commands that use the files */
 
 	/* Writers hold both locks, and readers either one. */
 	struct lock lock;
@@ -477,6 +478,8 @@ local_users_change(struct local_users *lu, enum local_change change, struct slic
 	lock_take(&lu->change_lock);
 	job_init(&j, lu, names, result);
 	good = apply(&j, change, argument);
+	if (change == LOCAL_LOAD || change == LOCAL_SAVE || change == LOCAL_REWRITE)
+		lu->file_version++;
 	job_fini(&j);
 	lock_release(&lu->change_lock);
 	if (j.is_installed)
@@ -563,17 +566,33 @@ take_sources(struct local_users *lu, struct acl_sources *sources)
 }
 
 /* A file that has lost all its logins may be half written, so that needs a restart. */
-void
-local_users_reload(struct local_users *lu, struct users *users, struct acl_sources *sources)
+uint64_t
+local_users_file_version(struct local_users *lu)
+{
+	uint64_t version;
+
+	lock_take(&lu->change_lock);
+	version = lu->file_version;
+	lock_release(&lu->change_lock);
+	return version;
+}
+
+bool
+local_users_reload(
+    struct local_users *lu, struct users *users, struct acl_sources *sources, uint64_t version)
 {
 	struct users_edit_result result;
 	struct buffer files;
 	struct job j;
 
 	if (users->count == 0 && !lu->began_open)
-		return;
-	files = text_of(users);
+		return true;
 	lock_take(&lu->change_lock);
+	if (lu->file_version != version) {
+		lock_release(&lu->change_lock);
+		return false;
+	}
+	files = text_of(users);
 	job_init(&j, lu, SLICE_LITERAL(""), &result);
 	if (reload(&j, users, &files)) {
 		move_text(&lu->files, &files);
@@ -584,6 +603,7 @@ local_users_reload(struct local_users *lu, struct users *users, struct acl_sourc
 	job_fini(&j);
 	lock_release(&lu->change_lock);
 	buffer_fini(&files);
+	return true;
 }
 
 /* ---------------------------------------------------------------- their life */

@@ -21,8 +21,13 @@ struct local_users *local_users_new(struct logins *logins, struct acl_sources *s
 void local_users_free(struct local_users **lu);
 
 /* Applies the USERS and SOURCES that a reload has read, and may take them over. USERS is empty if
- * the files ask for no login. Logs any failure. Not for a worker. */
-void local_users_reload(struct local_users *lu, struct users *users, struct acl_sources *sources);
+ * the files ask for no login. Logs any failure. Not for a worker.
+ *
+ * VERSION is local_users_file_version from before the files were read. If a command has saved or
+ * loaded them since, USERS could bring a deleted user back: then this does nothing, and returns false. */
+bool local_users_reload(
+    struct local_users *lu, struct users *users, struct acl_sources *sources, uint64_t version);
+uint64_t local_users_file_version(struct local_users *lu);
 
 /* These append the value of "requirepass" or "aclfile" to TEXT. Any thread. */
 void local_users_get_password(struct local_users *lu, struct buffer *text);
