@@ -15,7 +15,7 @@ nobase_dist_doc_DATA = \
 	doc/durable.md \
 	doc/dev/formats.md \
 	doc/dev/memcached.md \
-	doc/dev/tools.md \
+	doc/dev/statistics-and-json.md \
 	doc/flash.md \
 	doc/from-redis.md \
 	doc/guarantees.md \

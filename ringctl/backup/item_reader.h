@@ -1,4 +1,4 @@
-/* ringctl/backup/item_reader.h: parses the reply to `backup` after its first line (doc/dev/tools.md).
+/* ringctl/backup/item_reader.h: parses the reply to `backup` after its first line (doc/dev/statistics-and-json.md).
  *
  * One thread at a time uses a reader. t/fuzz/fuzz_backup_reply.c is its fuzzer.
  */

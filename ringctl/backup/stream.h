@@ -1,4 +1,4 @@
-/* ringctl/backup/stream.h: one node's reply to the backup command (doc/dev/tools.md).
+/* ringctl/backup/stream.h: one node's reply to the backup command (doc/dev/statistics-and-json.md).
  *
  * A failure that another attempt may cure is left in WHY. Any other failure ends the program.
  * Streams of different nodes may run in parallel.

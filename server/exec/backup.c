@@ -1,4 +1,4 @@
-/* server/exec/backup.c: the backup command. doc/dev/tools.md describes the reply.
+/* server/exec/backup.c: the backup command. doc/dev/statistics-and-json.md describes the reply.
  * moment/ has the form with a moment, and this file the one without.
  *
  * The reply is a report: the store is scanned a few buckets at a time, as fast as the client reads.

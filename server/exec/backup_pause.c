@@ -1,4 +1,4 @@
-/* server/exec/backup_pause.c: see backup_pause.h. doc/dev/tools.md describes the replies.
+/* server/exec/backup_pause.c: see backup_pause.h. doc/dev/statistics-and-json.md describes the replies.
  *
  * A QUIET reply ends a *check*, in which each worker has found, between two commands, that it had
  * no write under way. A check begins after the connection's previous QUIET.

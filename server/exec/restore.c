@@ -1,4 +1,4 @@
-/* server/exec/restore.c: the restore command, which is an `ms` in add mode. See doc/dev/tools.md. */
+/* server/exec/restore.c: the restore command, which is an `ms` in add mode. See doc/dev/statistics-and-json.md. */
 #include <stdio.h>
 
 #include "proto/reply.h"

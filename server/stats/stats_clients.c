@@ -1,4 +1,4 @@
-/* server/stats/stats_clients.c: see clients.h. doc/dev/tools.md describes the lines. */
+/* server/stats/stats_clients.c: see clients.h. doc/dev/statistics-and-json.md describes the lines. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

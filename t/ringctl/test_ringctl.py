@@ -223,7 +223,7 @@ class Commands(unittest.TestCase):
 
     def test_every_figure_is_documented(self):
         text = ""
-        for page in ("protocol.md", "dev/memcached.md", "dev/tools.md"):
+        for page in ("protocol.md", "dev/memcached.md", "dev/statistics-and-json.md"):
             path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "doc", page)
             with open(path, encoding="utf-8") as f:
                 text += f.read()

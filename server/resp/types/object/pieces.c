@@ -1,4 +1,4 @@
-/* server/resp/types/object/pieces.c: the text command `restore` for structures (doc/dev/tools.md).
+/* server/resp/types/object/pieces.c: the text command `restore` for structures (doc/dev/statistics-and-json.md).
  *
  * Each piece is a command of its own, which adds its members to the connection's draft. So a large
  * structure needs neither a large input buffer nor a lock. The last piece gets the verdict. */
