@@ -159,11 +159,21 @@ rotation() {
 	"$python" script/rotation.py "$last_runs" "$@"
 }
 
+# Prints the commit of the tree, with "+" if a file other than the record has changed.
+tested_commit() {
+	if [ ! -e .git ] || ! git log -1 --abbrev=8 --pretty=format:%h; then
+		echo -
+	elif [ -n "$(git status --porcelain -- ":!$last_runs")" ]; then
+		echo +
+	fi
+}
+
 # Runs the part or shard $step, and records the run unless it had only some of the tests.
 run_part() {
 	local begin=$((SECONDS - building)) failed_before=$failed skipped_before=$skipped outcome=passed
-	local part=${step%.*} shard=''
+	local part=${step%.*} shard='' commit
 
+	commit=$(tested_commit)
 	[ "$part" = "$step" ] || shard=${step#*.}/${shards[$part]}
 	unbuilt=0
 	if declare -F "part_$part" >/dev/null; then
@@ -177,7 +187,7 @@ run_part() {
 	((failed == failed_before)) || outcome=failed
 	((${#only[@]} > 0 || unbuilt)) && return
 	[[ $part = kubernetes && -n ${CASES:-} ]] && return
-	rotation record "$step" $((SECONDS - building - begin)) $outcome || failed=$((failed + 1))
+	rotation record "$step" $((SECONDS - building - begin)) $outcome "$commit" || failed=$((failed + 1))
 }
 
 # The oldest part runs however long it takes, or short rotations would never reach a long part.

@@ -1,8 +1,8 @@
 """script/rotation.py: chooses the parts for `script/test long rotate`, from the last run of each part.
 
-    rotation.py FILE next SECONDS PART...          print the part to run next, or nothing if none fits into SECONDS
-    rotation.py FILE first PART...                 print the part that has waited longest
-    rotation.py FILE record PART SECONDS OUTCOME   record that PART has just run
+    rotation.py FILE next SECONDS PART...                 print the part to run next, or nothing if none fits into SECONDS
+    rotation.py FILE first PART...                        print the part that has waited longest
+    rotation.py FILE record PART SECONDS OUTCOME COMMIT   record that PART has just run
 """
 
 import sys
@@ -11,7 +11,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 HEADER = """\
-# The last run of each part of script/test long: end, seconds without the shared builds, and outcome.
+# The last run of each part of script/test long: end, seconds without the shared builds, outcome, and commit.
+# A commit with "+" had uncommitted changes, and "-" is an unknown commit.
 # script/test writes this file. Commit it, so that `script/test long rotate` continues in other clones.
 """
 TIME_FORMAT = "%Y-%m-%dT%H:%M:%SZ"
@@ -21,6 +22,7 @@ class Run(NamedTuple):
     end: datetime
     seconds: int
     outcome: str
+    commit: str = "-"
 
 
 # A part that has never run comes first, and fits as long as any time is left.
@@ -34,24 +36,24 @@ def load(path: Path) -> dict[str, Run]:
     for number, line in enumerate(text.splitlines(), 1):
         if words := line.partition("#")[0].split():
             try:
-                part, end, seconds, outcome = words
-                runs[part] = max(runs.get(part, NEVER), Run(datetime.strptime(end, TIME_FORMAT), int(seconds), outcome))
-            except ValueError:
-                sys.exit(f"{path}:{number}: expected PART YYYY-MM-DDTHH:MM:SSZ SECONDS OUTCOME; correct or delete the line")
+                part, end, seconds, *rest = words
+                runs[part] = max(runs.get(part, NEVER), Run(datetime.strptime(end, TIME_FORMAT), int(seconds), *rest))
+            except (TypeError, ValueError):
+                sys.exit(f"{path}:{number}: expected PART YYYY-MM-DDTHH:MM:SSZ SECONDS OUTCOME COMMIT; correct or delete the line")
     return runs
 
 
 def save(path: Path, runs: dict[str, Run]) -> None:
-    rows = (f"{part:20} {run.end:{TIME_FORMAT}} {run.seconds:5} {run.outcome}\n" for part, run in sorted(runs.items()))
+    rows = (f"{part:21} {run.end:{TIME_FORMAT}} {run.seconds:5} {run.outcome:6} {run.commit}\n" for part, run in sorted(runs.items()))
     path.write_text(HEADER + "".join(rows), encoding="utf-8")
 
 
-def record(path: Path, part: str, seconds: int, outcome: str) -> None:
+def record(path: Path, part: str, seconds: int, outcome: str, commit: str) -> None:
     runs = load(path)
     # A run that has failed or skipped tests may have ended early.
     if outcome != "passed" and part in runs:
         seconds = max(seconds, runs[part].seconds)
-    save(path, runs | {part: Run(datetime.now(timezone.utc), seconds, outcome)})
+    save(path, runs | {part: Run(datetime.now(timezone.utc), seconds, outcome, commit)})
 
 
 def oldest(runs: dict[str, Run], parts: list[str]) -> str:
@@ -70,8 +72,8 @@ def main(arguments: list[str]) -> None:
         case [file, "next", seconds, *parts]:
             runs = load(Path(file))
             print(oldest(runs, fitting(runs, parts, int(seconds))))
-        case [file, "record", part, seconds, outcome]:
-            record(Path(file), part, int(seconds), outcome)
+        case [file, "record", part, seconds, outcome, commit]:
+            record(Path(file), part, int(seconds), outcome, commit)
         case _:
             sys.exit(__doc__)
 

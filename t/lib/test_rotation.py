@@ -99,6 +99,22 @@ class Rotation(unittest.TestCase):
         self.assertRegex(self.file.read_text(), r"\nmore .* passed")
         self.assertEqual(self.long("comment").returncode, 2)
 
+    def test_the_record_names_the_commit(self):
+        def git(*arguments):
+            return subprocess.check_output(["git", "-c", "user.name=t", "-c", "user.email=t", *arguments], cwd=self.tree, text=True)
+
+        def recorded():
+            self.long("a")
+            return re.search(r"(?m)^a .* (\S+)$", self.file.read_text())[1]
+
+        self.assertEqual(recorded(), "-")
+        (self.tree / ".gitignore").write_text("build\n")
+        git("init", "-q"), git("add", "."), git("commit", "-qm", "first")
+        commit = git("rev-parse", "HEAD")[:8]
+        self.assertEqual([recorded(), recorded()], [commit, commit])
+        (self.tree / "t/unstable.txt").write_text("# changed\n")
+        self.assertEqual(recorded(), commit + "+")
+
     def test_bad_input_is_refused(self):
         for arguments in ([], ["0"], ["1.5"], ["soon"], ["5", "a"], ["5", "t/long/a.py"]):
             done = self.long("rotate", *arguments)

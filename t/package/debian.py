@@ -62,9 +62,9 @@ def need(*programs):
         sys.exit(77)
 
 
-def make_root(path, packages):
+def make_root(path, packages, suite=SUITE):
     """A root with nothing but the base system and PACKAGES."""
-    subprocess.run(["mmdebstrap", "--quiet", "--variant=apt", "--include=" + ",".join(packages), SUITE, path], check=True)
+    subprocess.run(["mmdebstrap", "--quiet", "--variant=apt", "--include=" + ",".join(packages), suite, path], check=True)
     # The mirror is reached as from this machine.
     for name in glob.glob("/etc/apt/apt.conf.d/*"):
         if not os.path.exists(path + name):
