@@ -28,6 +28,7 @@ nobase_dist_doc_DATA = \
 	doc/memory.md \
 	doc/migration.md \
 	doc/monitoring.md \
+	doc/older-releases.md \
 	doc/options.md \
 	doc/persistence.md \
 	doc/placement.md \

@@ -9,7 +9,7 @@ WITHOUT_EXAMPLES = {"decisions"}
 LANGUAGES = {"sh", "console", "python", "memcache", "ini", "json", "lua", "yaml", "text"}
 SECTION_MAX = 7 * 1024
 START_MAX = 6 * 1024
-ABOUT_RELEASES = {"changes.md", "formats.md", "upgrading.md"}
+ABOUT_RELEASES = {"formats.md", "older-releases.md", "upgrading.md"}
 OLD_RELEASE = re.compile(rb"(?<![\d.])0\.[1-3]\.0(?!\.?\d)")
 
 tested = runner.tested()
@@ -17,7 +17,7 @@ index = (runner.TOP / "doc/README.md").read_text(encoding="utf-8")
 indexes = index + (runner.TOP / "doc/dev/README.md").read_text(encoding="utf-8")
 for path in [*runner.TOP.glob("doc/*.md"), *runner.TOP.glob("doc/dev/*.md")]:
     assert path.stem == "README" or re.search(rf"[(/]{path.name}\) \|", indexes), f"no index lists {path}"
-    assert path.name in ABOUT_RELEASES or not OLD_RELEASE.search(path.read_bytes()), f"{path}: move the remark on an older release to upgrading.md"
+    assert path.name in ABOUT_RELEASES or not OLD_RELEASE.search(path.read_bytes()), f"{path}: move the remark on an older release to older-releases.md"
 
 for path in [runner.TOP / "README.md", *sorted((runner.TOP / "doc").glob("*.md"))]:
     name = str(path.relative_to(runner.TOP))

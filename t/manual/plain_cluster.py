@@ -74,7 +74,7 @@ def lose_quorum(page):
 
 runner.require("redis-cli --version", "redis-cli")
 with runner.page("doc/cluster.md#Run a cluster without init", "doc/membership.md#Add a node without init",
-                 "doc/upgrading.md#Roll back after using Redis clients", "doc/changes.md", "doc/recovery.md") as opened:
+                 "doc/upgrading.md#Roll back after using Redis clients", "doc/older-releases.md", "doc/recovery.md") as opened:
     opened.cannot_run("Recover from a crash of all nodes", "t/replicate/journals.py restarts clusters", 0, 1)
     for task in start, rotate_secret, roll_back, recover, replace, lose_quorum:
         task(opened)
