@@ -1,5 +1,5 @@
 /* server/core/tbl/shortcuts.h: the ways in which a Redis command can skip work. A shortcut changes no
- * reply and no effect. See server/core/shortcut.h, and "Add a shortcut" in bench/README.md.
+ * reply and no effect. See server/core/shortcut.h, and "Add a shortcut" in server/core/README.md.
  *
  * SHORTCUT(name, workload, test)
  *
