@@ -13,6 +13,12 @@
 /* The longest DNS name (RFC 1035, section 2.3.4). */
 #define HOST_MAX 255u
 
+/* OpenSSL 3.3 added these forms, which use time_t, and 3.4 deprecated the older ones. */
+#if !OPENSSL_VERSION_PREREQ(3, 3)
+#define SSL_SESSION_get_time_ex SSL_SESSION_get_time
+#define SSL_SESSION_set_time_ex SSL_SESSION_set_time
+#endif
+
 uint64_t
 tls_unix_time(const ASN1_TIME *time)
 {
@@ -229,9 +235,9 @@ end_session_at(SSL_SESSION *session, uint64_t end)
 	uint64_t left;
 
 	/* OpenSSL fails the handshake if it has to put a timeout of 0 into a ticket. */
-	if ((uint64_t)SSL_SESSION_get_time(session) + 2 > end)
-		(void)SSL_SESSION_set_time(session, (long)end - 2);
-	left = end - (uint64_t)SSL_SESSION_get_time(session) - 1;
+	if ((uint64_t)SSL_SESSION_get_time_ex(session) + 2 > end)
+		(void)SSL_SESSION_set_time_ex(session, (time_t)end - 2);
+	left = end - (uint64_t)SSL_SESSION_get_time_ex(session) - 1;
 	if (left < (uint64_t)SSL_SESSION_get_timeout(session))
 		(void)SSL_SESSION_set_timeout(session, (long)left);
 	return SSL_SESSION_set1_ticket_appdata(session, &end, sizeof(end)) == 1;
