@@ -125,7 +125,7 @@ include t/Makefile.inc
 # Rewrites the C code as t/house/format.py wants it.
 format:
 	cd $(srcdir) && find ./*/ \( -name tbl -o -name 'build*' \) -prune -o -name '*.[ch]' \
-		-exec clang-format -i {} +
+		-exec clang-format-14 -i {} +
 .PHONY: format
 
 # With the dash, make reads the file instead of Automake.

@@ -75,7 +75,8 @@ TYPES: dict[str, tuple[bytes, dict[str, tuple[Maker, ...]]]] = {
         "id to id": (ID, between(10**8, 10**9)), "number to counter": (INTEGERS["small integers"], COUNTER)}),
     "set": (b"SADD", {name: (maker,) for name, maker in (TEXTS | INTEGERS).items()}),
     "list": (b"RPUSH", {name: (maker,) for name, maker in (TEXTS | INTEGERS | {"counters": COUNTER}).items()}),
-    "zset": (b"ZADD", {name: (AMOUNT, maker) for name, maker in TEXTS.items()} | {
+    "zset": (b"ZADD", {
+        **{name: (AMOUNT, maker) for name, maker in TEXTS.items()},
         "ids by counter": (COUNTER, ID), "ids by timestamp": (INTEGERS["timestamps"], ID), "ids by price": (price, ID),
         "ids by fraction": (fraction, ID), "16 B by timestamp": (INTEGERS["timestamps"], text(16))}),
     "stream": (b"XADD", {name: (entry_id, word(b"data"), maker) for name, maker in TEXTS.items()} | {

@@ -158,7 +158,7 @@ def judge(status: int | None, output: str) -> tuple[str, list[str]]:
     if status == skips.SKIPPED:
         return "skipped", reasons
     if status == 0:
-        return "passed", ["partly skipped: " + reason for reason in reasons]
+        return "passed", ["partly skipped: " + reason for reason in reasons] + re.findall(r"^advice from .*", output, re.M)
     return "failed", [f"not done after {TIME_LIMIT} s" if status is None else f"exit status {status}"]
 
 

@@ -16,11 +16,13 @@ SCRIPT_TESTS += \
 	t/house/rules.py \
 	t/house/shortcuts.py \
 	t/house/sizes.py \
+	t/house/test_linters.py \
 	t/house/test_rules.py \
 	t/house/words.py \
 	t/house/wrappers.py
 
 EXTRA_DIST += \
 	t/house/house.py \
+	t/house/linters.py \
 	t/house/older_scripts.txt \
 	t/house/older_tests.txt

@@ -1,15 +1,15 @@
 """t/house/lint.py: new scripts pass flake8 or shellcheck. New Python scripts outside t/ also pass mypy. The dashboard passes eslint.
 
-A script is new unless older_scripts.txt lists it. That list has the scripts of release 0.1.0 and never grows."""
+A script is new unless older_scripts.txt lists it. That list has the scripts of release 0.1.0 and never grows.
+linters.py has the versions."""
 
 import json
 import os
 import re
-import shutil
-import subprocess
 from pathlib import Path
 
 import house
+from linters import Linter
 
 HERE = Path(__file__).resolve().parent
 FLAKE8 = ["flake8", "--config", str(HERE.parent.parent / ".flake8")]
@@ -30,15 +30,9 @@ def language(path):
 def check(command, paths):
     if not paths:
         return
-    if not shutil.which(command[0]):
-        house.skip(f"there is no {command[0]}")
-    done = subprocess.run([*command, *map(str, paths)], cwd=house.root, env=dict(os.environ, MYPYPATH="t/lib:bench"),
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    linter = Linter(command[0])
     print(f"{command[0]}: {len(paths)} scripts")
-    if done.returncode != 0:
-        for line in done.stdout.splitlines() or [f"{command[0]} exited with status {done.returncode}"]:
-            house.findings += 1
-            print(line)
+    linter.report(linter.complaints(linter.run(*command[1:], *paths)))
 
 
 def check_dashboard():
@@ -47,15 +41,17 @@ def check_dashboard():
     lines = [(path, number, line) for path in paths for number, line in house.lines(path)]
     if not lines:
         return
-    if not shutil.which("eslint"):
-        house.skip("there is no eslint")
-    # Only Debian's own build of Node.js looks for modules in this directory.
-    done = subprocess.run(ESLINT, input="\n".join(line for _, _, line in lines), env=dict(os.environ, NODE_PATH="/usr/share/nodejs"),
-                          stdout=subprocess.PIPE, encoding="utf-8", check=False)
+    linter = Linter(ESLINT[0])
     print(f"eslint: {len(paths)} scripts")
+    done = linter.run(*ESLINT[1:], text="\n".join(line for _, _, line in lines))
+    if done.returncode != 0 and not done.stdout.startswith("["):
+        linter.report(linter.complaints(done))
+        return
+    findings = []
     for finding in json.loads(done.stdout)[0]["messages"]:
         path, number, _ = lines[finding["line"] - 1]
-        house.find(path, number, f"{finding['message']} [{finding['ruleId'] or 'syntax'}]")
+        findings.append(f"{path}:{number}: {finding['message']} [{finding['ruleId'] or 'syntax'}]")
+    linter.report(findings)
 
 
 older = set((HERE / "older_scripts.txt").read_text(encoding="utf-8").split())

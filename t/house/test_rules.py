@@ -161,7 +161,8 @@ for rule, name, text, finding in CASES:
         good = status == 0
     else:
         place = "" if ":1: " in finding else f"{name}:"
-        good = status == 1 and place in output and finding in output
+        is_advice = any(line.startswith("advice: ") and finding in line for line in output.splitlines())
+        good = status == (0 if is_advice else 1) and place in output and finding in output
     if not good:
         failures += 1
         print(f"{rule} on {name} ({finding}): status {status}\n{output}")
