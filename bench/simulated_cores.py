@@ -15,7 +15,7 @@ ROOT = Path(__file__).resolve().parent.parent
 PROGRAM = "bench/cores/simulated"
 BUILD = f"""source script/lib.sh
 configure_tree build/sharing --enable-quick-build --enable-sanitize=thread 'CFLAGS=-g1 -O1 -w' \\
-    "CPPFLAGS=-U__SANITIZE_THREAD__ -include $PWD/bench/cores/prefetch.h" LDFLAGS=-fuse-ld=gold &&
+    "CPPFLAGS=-U__SANITIZE_THREAD__ -include $PWD/bench/cores/prefetch.h" &&
     env -C build/sharing python3 "$PWD/script/compile_units.py" && make -sC build/sharing -j"$(nproc)" {PROGRAM}"""
 
 

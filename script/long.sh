@@ -3,7 +3,7 @@
 
 # A part that takes more than 20 minutes on two slow cores is divided into this many shards: PART.1,
 # PART.2 and so on. Each shard runs every Nth test, and has its own turn in the rotation.
-declare -A shards=([durable_simulations]=3 [full_address]=2 [full_plain]=2 [sanitized]=5 [simulations]=3)
+declare -A shards=([durable_simulations]=3 [fresh_debian]=8 [full_address]=2 [full_plain]=2 [sanitized]=5 [simulations]=3)
 [ -n "${CASES:-}" ] || shards[kubernetes]=3
 
 # shards_of PART...: prints the shards of each divided part, and the names of the other parts.
@@ -128,6 +128,14 @@ part_fuzz() {
 part_distcheck() {
 	run configure-dist "$step_limit" configure_tree build/dist --disable-dependency-tracking &&
 		run distcheck "$step_limit" distcheck
+}
+
+# Each shard is one of these runs: Debian 12 has the first four.
+part_fresh_debian() {
+	local runs=(t/package/fresh_debian.py\ {12,13}\ {address,plain,'server quick release','threads budgets tidy'})
+
+	run packages "$step_limit" script/bootstrap long &&
+		TEST_JOBS=1 TEST_LIMIT=${TEST_LIMIT:-5400} run_scripts long-fresh-debian "${runs[@]}"
 }
 
 # If the machine lacks something, the test reports that without a build. A shard divides the cases of this one test.

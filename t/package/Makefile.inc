@@ -2,4 +2,5 @@
 
 EXTRA_DIST += \
 	t/package/README.md \
+	t/package/fresh_debian.py \
 	t/package/debian.py
