@@ -16,10 +16,16 @@ concurrency:
 
 jobs:
   test:
+    name: Debian ${{ matrix.debian }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # The nightly rotation has one record, so it runs once. Its part fresh_debian covers Debian 13.
+        debian: ${{ fromJSON(github.event_name == 'schedule' && '[12]' || '[12, 13]') }}
     runs-on: ubuntu-latest
     timeout-minutes: 300
     container:
-      image: debian:12
+      image: debian:${{ matrix.debian }}
       # The tests use network namespaces, io_uring and memory files, and leave orphans to reap.
       options: --privileged --init --shm-size=2g
     steps:
@@ -29,7 +35,7 @@ jobs:
           apt-get install -y --no-install-recommends ca-certificates git zstd
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
 
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
@@ -37,11 +43,14 @@ jobs:
       - name: Run the repeatable tests
         if: github.event_name != 'schedule'
         run: .ci/run
+        env:
+          # Debian 12 has the pinned linters. Newer ones only give advice.
+          LINTERS: ${{ matrix.debian == 12 && 'pinned' || 'any' }}
 
       # A cache entry cannot change, so each run saves a new one, and restores the latest.
       - name: Restore the rotation
         if: github.event_name == 'schedule'
-        uses: actions/cache/restore@v4
+        uses: actions/cache/restore@v6
         with:
           path: t/long/last_runs.txt
           key: rotation-${{ github.run_id }}-${{ github.run_attempt }}
@@ -57,16 +66,16 @@ jobs:
 
       - name: Save the rotation
         if: always() && steps.rotate.outcome != 'skipped'
-        uses: actions/cache/save@v4
+        uses: actions/cache/save@v6
         with:
           path: t/long/last_runs.txt
           key: rotation-${{ github.run_id }}-${{ github.run_attempt }}
 
       - name: Keep the logs
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
-          name: logs-${{ github.run_attempt }}
+          name: logs-debian-${{ matrix.debian }}-${{ github.run_attempt }}
           path: |
             build/test-logs
             build/*/t/**/*.log
