@@ -46,6 +46,17 @@ def claim_log_directory(build, shard):
         return directory
 
 
+def release_files():
+    """The variables RELEASE_CHART and RELEASE_IMAGE with absolute paths, or an empty dictionary."""
+    files = {name: Path(os.environ[name]).resolve() for name in ("RELEASE_CHART", "RELEASE_IMAGE") if os.environ.get(name)}
+    if len(files) == 1:
+        sys.exit("set both RELEASE_CHART and RELEASE_IMAGE, or neither")
+    for name, path in files.items():
+        if not path.is_file():
+            sys.exit("%s: %s is not a file" % (name, path))
+    return files
+
+
 def main():
     arguments = parse_arguments()
     cases = harness.select(arguments.only)
@@ -55,17 +66,24 @@ def main():
         for case in cases:
             print("%-44s %-20s %4d s" % (case.name, case.file, case.seconds))
         return 0
+    images = release_files()
+    if images and [case.name for case in cases] != ["released"]:
+        sys.exit("RELEASE_CHART and RELEASE_IMAGE require CASES=released")
     if obstacle := needs.obstacle():
-        testlib.skip(obstacle)
+        # A release must not pass untested.
+        (sys.exit if images else testlib.skip)(obstacle)
     source = os.environ["srcdir"] = str(HERE.parent.parent)
-    build = Path(testlib.ringcached_path()).resolve().parent
+    if images:
+        build = Path(source, "build")
+    else:
+        build = Path(testlib.ringcached_path()).resolve().parent
+        images = {"NEW_BUILD": build, "RINGCACHED": build / "ringcached",
+                  "OLD_BUILD": "" if expected_skips.lacks_history() else release.programs(harness.OLD_VERSION)}
     seed = testlib.seed_from(arguments)
     print("seed %d (repeat with --seed %d)" % (seed, seed), flush=True)
     # Nothing else is passed on: no kubeconfig, no setting of Helm, no proxy.
     environment = {
-        "PATH": needs.PATH, "TOOLS": needs.TOOLS, "CNI": needs.cni_directory(),
-        "SOURCE": source, "NEW_BUILD": build, "RINGCACHED": build / "ringcached",
-        "OLD_BUILD": "" if expected_skips.lacks_history() else release.programs(harness.OLD_VERSION),
+        "PATH": needs.PATH, "TOOLS": needs.TOOLS, "CNI": needs.cni_directory(), "SOURCE": source, **images,
         "LOGS": claim_log_directory(build, arguments.shard), "SEED": str(seed), "LC_ALL": "C.UTF-8", "OPENSSL_CONF": os.devnull,
         "PYTHONPATH": HERE.parent / "lib", "PYTHONDONTWRITEBYTECODE": "1", "PYTHONUNBUFFERED": "1",
     }

@@ -4,7 +4,9 @@
 # sandbox.py runs this as the first process of new namespaces, so everything ends with it. The network
 # has no route out, and all files are in memory, except for the logs in $LOGS. $NEW_BUILD and $OLD_BUILD
 # have the programs for the images, $CNI the network plugins, and $TOOLS those of Kubernetes.
+# In place of the builds, $RELEASE_IMAGE can be an archive of images.
 set -euo pipefail
+: "${NEW_BUILD=}" "${OLD_BUILD=}" "${RELEASE_CHART=}" "${RELEASE_IMAGE=}"
 
 node=10.244.0.1 pods=10.244.0.0/16 services=10.96.0.0/16
 export HOME=/var/lib/node KUBECONFIG=/var/lib/node/kubeconfig TMPDIR=/var/lib/node/scratch
@@ -16,7 +18,7 @@ isolate_files() {
 	local directory descriptor
 	local -A kept=()
 
-	for directory in "$SOURCE" "$NEW_BUILD" "$OLD_BUILD" "$LOGS" "$TOOLS"; do
+	for directory in "$SOURCE" "$NEW_BUILD" "$OLD_BUILD" "$LOGS" "$TOOLS" "${RELEASE_CHART%/*}" "${RELEASE_IMAGE%/*}"; do
 		if [[ -d $directory && $directory =~ ^/(run|var/lib|var/log)/ ]]; then
 			exec {descriptor}<"$directory"
 			kept[$directory]=$descriptor
@@ -188,7 +190,8 @@ import_images() {
 
 	cp /bin/sleep pause
 	import_image pause:1 '["pause", "infinity"]' ./pause
-	for build in "$NEW_BUILD" ${OLD_BUILD:+"$OLD_BUILD"}; do
+	[ -z "$RELEASE_IMAGE" ] || ctr -n k8s.io images import "$RELEASE_IMAGE" >>"$LOGS/images.log"
+	for build in ${NEW_BUILD:+"$NEW_BUILD"} ${OLD_BUILD:+"$OLD_BUILD"}; do
 		[[ $("$build/ringcached" --version) =~ [0-9]+\.[0-9]+\.[0-9]+ ]]
 		version=${BASH_REMATCH[0]}
 		import_image "ringcached:$version" '["ringcached"]' "$build"/{ringcached,ringctl/ringctl} /bin/{bash,sh,sleep,cat,ls}
