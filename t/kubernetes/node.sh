@@ -167,10 +167,12 @@ import_image() {
 	shift 2
 
 	architecture=$(uname -m | sed -e s/x86_64/amd64/ -e s/aarch64/arm64/)
-	mkdir -p image/files/{usr/bin,etc,tmp}
+	mkdir -p image/files/{usr/bin,usr/lib,etc,tmp}
 	ln -s usr/bin image/files/bin
 	install "$@" image/files/usr/bin
-	ldd "$@" | grep -o '/[^ ]* (' | tr -d '(' | sort -u | xargs cp -L --parents -t image/files
+	# The image has no ld.so.cache, which would find a compiler's own libraries. The loader keeps its path.
+	ldd "$@" | awk '$2 == "=>" {print $3}' | sort -u | xargs cp -L -t image/files/usr/lib
+	ldd "$@" | awk '$1 ~ /^\// && $2 ~ /^\(/ {print $1}' | sort -u | xargs cp -L --parents -t image/files
 	echo 'hosts: files dns' >image/files/etc/nsswitch.conf
 	echo 'root:x:0:0::/:/bin/sh' >image/files/etc/passwd
 	echo 'root:x:0:' >image/files/etc/group
