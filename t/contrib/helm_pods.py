@@ -8,7 +8,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 from forms import full_story
-from helm import assert_taken, backup_pod_of, config_of, container_of, parsed, pod_of, tell
+from helm import assert_taken, backup_pod_of, config_of, container_of, local_arguments, memory_needed, parsed, pod_of, tell
 
 
 def pods_avoid_each_other(helm, chance):
@@ -105,7 +105,9 @@ def additions(helm, chance):
     assert (a["image"], c["image"]) == (node["image"], "other")
     assert a["securityContext"] == c["securityContext"] == node["securityContext"] and b["securityContext"] == {"runAsUser": 20000000}
     assert volume in spec["volumes"] and mount in node["volumeMounts"]
-    assert node["env"][-2:] == [field, {"name": "RINGCACHE_OPT_CONN_LIMIT", "value": "5024"}] and node["resources"]["limits"]["memory"] == "3816Mi"
+    assert node["env"][-2:] == [field, {"name": "RINGCACHE_OPT_CONN_LIMIT", "value": "5024"}]
+    _, peak = memory_needed(*local_arguments(helm, helm.render()), "--conn-limit=5024")
+    assert node["resources"]["limits"]["memory"] == "%dMi" % peak, (node["resources"], peak)
     spread, = spec["topologySpreadConstraints"]
     assert spread["maxSkew"] == 2 and spread["labelSelector"] == parsed(objects, "StatefulSet")["spec"]["selector"]
     assert spec["shareProcessNamespace"] is True
