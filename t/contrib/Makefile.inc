@@ -3,6 +3,7 @@
 SCRIPT_TESTS += \
 	t/contrib/alerts.py \
 	t/contrib/helm.py \
+	t/contrib/helm_gitops.py \
 	t/contrib/helm_pods.py \
 	t/contrib/helm_redis.py \
 	t/contrib/helm_storage.py \

@@ -220,7 +220,8 @@ def scaling(helm, chance):
     live = running(helm, {"nodes": 5})
     assert "pre-upgrade" in accept(helm, live)["Job"] and "pre-upgrade" not in accept(helm, live, nodes=5)["Job"]
     assert "for n in 4 3;" in accept(helm, live, image={"tag": "0.4.0"})["Job"]
-    stopped = accept(helm, live, nodes=0, backup={"enabled": True})
+    claim = parsed(helm.render(backup={"enabled": True}), "PersistentVolumeClaim") | {"status": {"phase": "Bound"}}
+    stopped = accept(helm, [*live, claim], nodes=0, backup={"enabled": True})
     assert "Job" not in stopped and stopped["ConfigMap"] == five["ConfigMap"] and parsed(stopped, "CronJob")["spec"]["suspend"]
 
 

@@ -6,9 +6,11 @@ EXTRA_DIST += \
 	$(srcdir)/t/kubernetes/cases_*.py \
 	t/kubernetes/README.md \
 	t/kubernetes/api.py \
+	t/kubernetes/argo.py \
 	t/kubernetes/harness.py \
 	t/kubernetes/load.py \
 	t/kubernetes/machine.py \
+	t/kubernetes/mesh.py \
 	t/kubernetes/needs.py \
 	t/kubernetes/node.sh \
 	t/kubernetes/releases.py \

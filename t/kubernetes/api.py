@@ -8,11 +8,13 @@ import threading
 import time
 from pathlib import Path
 
+HOST = "10.244.0.1"
 STATE = Path("/var/lib/node")
 GROUPS = {
     "controllerrevisions": "apps", "deployments": "apps", "statefulsets": "apps", "cronjobs": "batch", "jobs": "batch",
     "endpointslices": "discovery.k8s.io", "networkpolicies": "networking.k8s.io", "poddisruptionbudgets": "policy",
     "rolebindings": "rbac.authorization.k8s.io", "roles": "rbac.authorization.k8s.io",
+    "mutatingwebhookconfigurations": "admissionregistration.k8s.io", "storageclasses": "storage.k8s.io",
     "validatingadmissionpolicies": "admissionregistration.k8s.io", "validatingadmissionpolicybindings": "admissionregistration.k8s.io",
 }
 IDLE_SECONDS = 30  # the server closes an idle connection after 90 s
@@ -30,7 +32,7 @@ def _take_connection(context):
     connection, _kept.connection = getattr(_kept, "connection", None), None
     if connection and time.monotonic() - _kept.since < IDLE_SECONDS:
         return connection
-    return http.client.HTTPSConnection("10.244.0.1", 6443, timeout=60, context=context)
+    return http.client.HTTPSConnection(HOST, 6443, timeout=60, context=context)
 
 
 def path(kind, namespace=None, name=None):

@@ -5,6 +5,7 @@ import fnmatch
 import importlib
 import os
 import re
+import subprocess
 import sys
 import time
 from pathlib import Path
@@ -70,6 +71,16 @@ def old_chart():
     if not os.environ["OLD_BUILD"]:
         raise Skipped("no history of the releases: this is no clone, or a shallow one")
     return Path(os.environ["OLD_BUILD"], "contrib/helm/ringcache")
+
+
+def chart_of(version, directory):
+    """Unpacks the chart of release VERSION in DIRECTORY, without its programs."""
+    import release  # only kubernetes.py puts it on the path
+
+    path = old_chart().relative_to(os.environ["OLD_BUILD"])
+    packed = subprocess.check_output(["git", "-c", "safe.directory=*", "-C", HERE.parent.parent, "archive", release.COMMITS[version], path])
+    subprocess.run(["tar", "-x", "-C", directory], input=packed, check=True)
+    return directory / path
 
 
 def wait_for(condition, what, seconds=240):

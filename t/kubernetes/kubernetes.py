@@ -85,7 +85,7 @@ def main():
     environment = {
         "PATH": needs.PATH, "TOOLS": needs.TOOLS, "CNI": needs.cni_directory(), "SOURCE": source, **images,
         "LOGS": claim_log_directory(build, arguments.shard), "SEED": str(seed), "LC_ALL": "C.UTF-8", "OPENSSL_CONF": os.devnull,
-        "PYTHONPATH": HERE.parent / "lib", "PYTHONDONTWRITEBYTECODE": "1", "PYTHONUNBUFFERED": "1",
+        "PYTHONPATH": "%s:%s" % (HERE.parent / "lib", HERE.parent / "upgrade"), "PYTHONDONTWRITEBYTECODE": "1", "PYTHONUNBUFFERED": "1",
     }
     names = ",".join(case.name for case in cases)
     return sandbox.run(["bash", HERE / "node.sh", sys.executable, HERE / "runner.py", str(arguments.jobs), names], environment)

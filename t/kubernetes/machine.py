@@ -12,6 +12,7 @@ POD_LOGS = Path("/var/log/pods")
 KEPT_LOGS = Path("/var/log/kept")
 VOLUMES = Path("/var/lib/volumes")
 DOWN_LABEL = "down/"
+LATE_CLASS = "late"
 CLONE_NEWNET = 0x40000000
 
 _libc = ctypes.CDLL(None, use_errno=True)
@@ -26,6 +27,12 @@ def install_down_policy():
         api.call("POST", api.path(kind), {"metadata": {"name": "down"}, "spec": spec})
 
 
+def install_late_class():
+    """As in most clouds, a claim of this class gets its volume only when the scheduler has chosen a machine for a pod."""
+    api.call("POST", api.path("storageclasses"), {"metadata": {"name": LATE_CLASS}, "provisioner": "example.org/node",
+                                                  "volumeBindingMode": "WaitForFirstConsumer"})
+
+
 def volume_of(claim):
     return VOLUMES / claim["metadata"]["namespace"] / claim["metadata"]["uid"]
 
@@ -35,6 +42,8 @@ def provide_volumes():
     for claim in api.call("GET", api.path("persistentvolumeclaims"))["items"]:
         directory, wanted = volume_of(claim), claim["spec"]
         if directory.exists() or wanted.get("volumeName"):
+            continue
+        if wanted.get("storageClassName") == LATE_CLASS and "volume.kubernetes.io/selected-node" not in claim["metadata"].get("annotations", {}):
             continue
         directory.mkdir(parents=True)
         # A case that ends removes its directories, even if a volume is not bound yet.

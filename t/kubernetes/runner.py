@@ -74,6 +74,7 @@ def run(number, case):
 def main(jobs, names):
     cases = harness.select(names)
     machine.install_down_policy()
+    machine.install_late_class()
     threading.Thread(target=serve_node, daemon=True).start()
     runs = {}
     for alone in (False, True):

@@ -92,12 +92,12 @@ class Space:
         eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}
         return api.call("POST", api.path("pods", self.name, pod) + "/eviction", eviction, tolerate=[429]) is not None
 
-    def wait_job(self, name):
+    def wait_job(self, name, seconds=240):
         """Waits until the job has succeeded, and returns its log."""
         def outcome():
             conditions = self.get("jobs", name)["status"].get("conditions", [])
             return {condition["type"] for condition in conditions if condition["status"] == "True"} & {"Complete", "Failed"}
-        assert wait_for(outcome, "the end of job " + name) == {"Complete"}, "job %s has failed:\n%s" % (name, self.logs(name + "-*"))
+        assert wait_for(outcome, "the end of job " + name, seconds) == {"Complete"}, "job %s has failed:\n%s" % (name, self.logs(name + "-*"))
         return self.logs(name + "-*")
 
     def logs(self, pod="*"):

@@ -8,6 +8,8 @@ schema, and ringctl must accept its arguments. t/contrib renders the chart and r
 import json
 import re
 
+import yaml
+
 import runner
 
 CHART = "contrib/helm/ringcache"
@@ -71,7 +73,8 @@ with runner.page("doc/kubernetes.md", "doc/backup.md#Schedule backups on Kuberne
         jsonschema.validate(values_in(printed), schema)
     page.run("If the update has stopped", 0, 1)
     page.run("If the update has stopped", 2)
-    page.run("Use Argo CD or rendered manifests")
+    page.run("Use Argo CD or rendered manifests", 0, 1)
+    jsonschema.validate(yaml.safe_load(page.text("Use Argo CD or rendered manifests", 1)), schema)
     page.run("Manage the cluster secret")
     values = values_in(page.run("Schedule backups on Kubernetes", 0, 1))
     assert values["backup"]["enabled"]

@@ -172,7 +172,7 @@ backup:
   # A Secret with tls.crt and tls.key. If empty and a client certificate is required, that of the nodes is used.
   clientCertSecret: ""
   # An existing PersistentVolumeClaim. If empty, the chart creates NAME-backup, which stays after an
-  # uninstall. Many storage classes bind it only for the first job, and `helm --wait` waits for that.
+  # uninstall, and a Job that gets it bound before the first backup.
   existingClaim: ""
   # If empty, the default storage class is used. "-" means no class.
   storageClass: ""
@@ -194,9 +194,11 @@ scaleJob:
   timeoutSeconds: 0
   # If empty, the job requests no CPU, so that it also runs on full machines.
   resources: {}
+  # Annotations of the job. Argo CD skips the job, unless you set argocd.argoproj.io/hook: PreSync.
+  annotations: {}
   # Additional labels of the job's pods.
   podLabels: {}
-  # Annotations of the job's pods, for example to keep a service mesh out.
+  # Annotations of the job's pods.
   podAnnotations: {}
 
 rbac:

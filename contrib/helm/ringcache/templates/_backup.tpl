@@ -31,6 +31,30 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 {{- end }}
 
+{{/*
+A pod that only gets the claim bound, where the backup pods can run. It does not mount the volume, so it
+cannot touch the backups, and does not wait for a backup that has the volume on another machine.
+*/}}
+{{- define "ringcache.bindingPod" -}}
+metadata:
+  {{- $labels := include "ringcache.overlay" (list .Values.backup.podLabels (include "ringcache.backupSelector" . | fromYaml)) | fromYaml }}
+  {{- include "ringcache.outsideMesh" (list . "ringcache-bind" $labels .Values.backup.podAnnotations) | nindent 2 }}
+spec:
+  restartPolicy: Never
+  {{- include "ringcache.podSettings" . | nindent 2 }}
+  containers:
+    - name: bind
+      {{- include "ringcache.containerSettings" . | nindent 6 }}
+      command: ["ringctl", "--version"]
+      resources:
+        requests: {cpu: "0", memory: 16Mi}
+        limits: {cpu: 500m, memory: 64Mi}
+  volumes:
+    - name: backups
+      persistentVolumeClaim:
+        claimName: {{ include "ringcache.backupName" . | quote }}
+{{- end }}
+
 {{- define "ringcache.checkBackup" -}}
 {{- $backup := .Values.backup -}}
 {{- $needsLogin := or .Values.passwords.existingSecret (and (.Values.users).existingSecret (not $backup.clientCertSecret)) -}}

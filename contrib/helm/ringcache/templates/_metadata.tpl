@@ -6,6 +6,12 @@ app.kubernetes.io/name: ringcache
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
+{{/* The pods that run a sidecar, as the "from" of a NetworkPolicy. */}}
+{{- define "ringcache.sidecarPods" -}}
+{{- $labelled := dict "podSelector" (dict "matchLabels" (dict "ringcache/sidecar-of" (include "ringcache.name" .))) -}}
+{{- prepend (.Values.networkPolicy.sidecars | default list) $labelled | toYaml -}}
+{{- end }}
+
 {{/* The entries of a list of maps, as strings. A later map overrides an earlier one, and null removes a key. */}}
 {{- define "ringcache.mergedStrings" -}}
 {{- include "ringcache.strings" (include "ringcache.overlay" . | fromYaml) -}}

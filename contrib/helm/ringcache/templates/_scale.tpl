@@ -74,9 +74,9 @@ template:
   metadata:
     labels:
       {{- include "ringcache.podLabels" (list . $job.podLabels (include "ringcache.scaleSelector" . | fromYaml)) | nindent 6 }}
-    {{- with $job.podAnnotations }}
+    {{- with include "ringcache.mergedStrings" (list (include "ringcache.inMesh" . | fromYaml) $job.podAnnotations) | fromYaml }}
     annotations:
-      {{- include "ringcache.strings" . | nindent 6 }}
+      {{- toYaml . | nindent 6 }}
     {{- end }}
   spec:
     restartPolicy: Never
@@ -128,7 +128,10 @@ template:
 {{- (.Values.scaleJob).timeoutSeconds | default $default | int -}}
 {{- end }}
 
-{{/* A job that is a hook, given as (list ROOT NAME EVENTS SCRIPT). */}}
+{{/*
+A job that is a hook, given as (list ROOT NAME EVENTS SCRIPT). Argo CD cannot tell an installation or
+a scale-down from any other sync, and would make each one wait for this job.
+*/}}
 {{- define "ringcache.scaleJob" -}}
 {{- $root := first . -}}
 {{- $hook := dict "helm.sh/hook" (index . 2) "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" "helm.sh/hook-output-log-policy" "hook-failed" -}}
@@ -137,7 +140,7 @@ kind: Job
 metadata:
   name: {{ index . 1 | quote }}
   namespace: {{ $root.Release.Namespace | quote }}
-  {{- include "ringcache.metadata" (list $root $hook) | nindent 2 }}
+  {{- include "ringcache.metadata" (list $root (dict "argocd.argoproj.io/hook" "Skip") ($root.Values.scaleJob).annotations $hook) | nindent 2 }}
 spec:
   {{- include "ringcache.scaleJobSpec" (list $root (last .)) | nindent 2 }}
 {{- end }}

@@ -33,14 +33,10 @@ data:
 {{- include "ringcache.name" . }}{{ if (.Values.sidecars).enabled }} {{ include "ringcache.name" . }}-sidecar{{ end -}}
 {{- end }}
 
-{{/* The Job's pod. The proxy of a service mesh would keep it from completing. */}}
+{{/* The Job's pod. */}}
 {{- define "ringcache.secretPod" -}}
-{{- $labels := dict "app.kubernetes.io/name" "ringcache-secret" "sidecar.istio.io/inject" "false" -}}
 metadata:
-  labels:
-    {{- include "ringcache.podLabels" (list . $labels) | nindent 4 }}
-  annotations:
-    {{- include "ringcache.mergedStrings" (list .Values.commonAnnotations (dict "linkerd.io/inject" "disabled")) | nindent 4 }}
+  {{- include "ringcache.outsideMesh" (list . "ringcache-secret" dict .Values.commonAnnotations) | nindent 2 }}
 spec:
   restartPolicy: OnFailure
   serviceAccountName: "{{ include "ringcache.name" . }}-secret"

@@ -32,9 +32,9 @@ spec:
         metadata:
           labels:
             {{- include "ringcache.podLabels" (list . $backup.podLabels (include "ringcache.backupSelector" . | fromYaml)) | nindent 12 }}
-          {{- with $backup.podAnnotations }}
+          {{- with include "ringcache.mergedStrings" (list (include "ringcache.inMesh" . | fromYaml) $backup.podAnnotations) | fromYaml }}
           annotations:
-            {{- include "ringcache.strings" . | nindent 12 }}
+            {{- toYaml . | nindent 12 }}
           {{- end }}
         spec:
           restartPolicy: Never
@@ -126,6 +126,8 @@ spec:
                   {{- end }}
             {{- end }}
 {{- if not $backup.existingClaim }}
+{{- /* Otherwise an object that has left the manifests, and is not pruned, keeps Argo CD OutOfSync. */}}
+{{- $leftover := dict "argocd.argoproj.io/compare-options" "IgnoreExtraneous" }}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -133,8 +135,8 @@ metadata:
   name: {{ $name | quote }}
   namespace: {{ .Release.Namespace | quote }}
   {{- /* The backups outlive the release. */}}
-  {{- $keep := dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Prune=false,Delete=false" }}
-  {{- include "ringcache.metadata" (list . $keep) | nindent 2 }}
+  {{- $keep := dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Prune=false,Delete=false" "kustomize.toolkit.fluxcd.io/prune" "disabled" }}
+  {{- include "ringcache.metadata" (list . $keep $leftover) | nindent 2 }}
 spec:
   accessModes: [ReadWriteOnce]
   {{- with $backup.storageClass }}
@@ -143,5 +145,22 @@ spec:
   resources:
     requests:
       storage: {{ include "ringcache.quantity" ($backup.size | default "16Gi") | quote }}
+{{- if ne (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $name | dig "status" "phase" "") "Bound" }}
+{{- $pod := include "ringcache.bindingPod" . }}
+---
+# Many storage classes bind a claim only for a pod, and Helm, Flux and Argo CD wait for that. This is no
+# hook: Helm would run it too early or too late, and Argo CD in every sync. A TTL would count as drift.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  # A Job's pod is immutable, so another pod needs another name.
+  name: "{{ trunc 49 (include "ringcache.name" .) }}-bind-{{ sha256sum $pod | trunc 8 }}"
+  namespace: {{ .Release.Namespace | quote }}
+  {{- /* The claim's health is what counts. */}}
+  {{- include "ringcache.metadata" (list . $leftover (dict "argocd.argoproj.io/ignore-healthcheck" "true")) | nindent 2 }}
+spec:
+  template:
+    {{- $pod | nindent 4 }}
+{{- end }}
 {{- end }}
 {{- end }}

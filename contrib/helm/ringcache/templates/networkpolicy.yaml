@@ -38,17 +38,27 @@ spec:
       from:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+    # Linkerd, and Istio in ambient mode, deliver all connections to these ports of their proxies.
+    - ports:
+        - port: 4143
+        - port: 15008
+      {{- with .Values.networkPolicy.clients }}
+      from:
+        {{- $peers := . }}
+        {{- range list "selector" "scaleSelector" "backupSelector" }}
+        {{- $peers = append $peers (dict "podSelector" (dict "matchLabels" (include (print "ringcache." .) $ | fromYaml))) }}
+        {{- end }}
+        {{- toYaml $peers | nindent 8 }}
+        {{- if ($.Values.sidecars).enabled }}
+        {{- include "ringcache.sidecarPods" $ | nindent 8 }}
+        {{- end }}
+      {{- end }}
     {{- if (.Values.sidecars).enabled }}
     - ports:
         - port: {{ include "ringcache.peerPort" $ }}
         - port: peers
       from:
-        - podSelector:
-            matchLabels:
-              ringcache/sidecar-of: {{ include "ringcache.name" . | quote }}
-        {{- with .Values.networkPolicy.sidecars }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- include "ringcache.sidecarPods" . | nindent 8 }}
     {{- end }}
     {{- if (.Values.backup).enabled }}
     - ports:

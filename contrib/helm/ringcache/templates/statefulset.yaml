@@ -30,7 +30,7 @@ spec:
       annotations:
         {{- /* The files are part of the pod, so no other revision can change or remove them. */}}
         {{- $files := dict "ringcache/config" (print (include "ringcache.config" .) "\n") "ringcache/extra-config" (.Values.config | default nil) }}
-        {{- include "ringcache.mergedStrings" (list .Values.podAnnotations $files) | nindent 8 }}
+        {{- include "ringcache.mergedStrings" (list (include "ringcache.inMesh" . | fromYaml) .Values.podAnnotations $files) | nindent 8 }}
     spec:
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ include "ringcache.string" . | quote }}
@@ -313,7 +313,10 @@ spec:
         {{- end }}
   {{- if .Values.persistence.enabled }}
   volumeClaimTemplates:
-    - metadata:
+    # Kubernetes adds the first two fields, which a server-side sync of Argo CD would report as a difference.
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: state
       spec:
         accessModes: [ReadWriteOnce]
