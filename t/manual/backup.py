@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/backup.md, and the parts of durable.md and recovery.md that need the cluster of `ringctl init queue`."""
+"""doc/backup.md on one server, and with the parts of durable.md and recovery.md that need it, on the cluster of `ringctl init queue`."""
 
 import signal
 import time
@@ -14,21 +14,26 @@ SCRATCH = "ringctl -F /dev/null -s 11212"
 UNDO = "Undo a flush"
 GIVE_UP = "Give up nodes of a durable cluster"
 VOLUMES = "Recover from a start without volumes"
-SLOW = ("Go back to a time", "Restore some keys", "Restore a journal that was set aside", "Restore a backup", "Keep the journal's history",
-        "Check a durable cluster", "Confirm only some writes", VOLUMES, GIVE_UP, "Turn it off")
+SCHEDULE = "Schedule backups with systemd"
+HISTORY = "Keep the journal's history"
+FILES = ("Take a backup", "Check a backup", "Make a backup a point in time")
+MORE_FILES = ("Keep several backups", "Send a backup to object storage", "Replace a job that copies dump.rdb")
 
 
 def fill(page):
     keys = (f"page:{n}" if n % 50 else f"user:{n}" for n in range(ITEMS))
-    (page.machines.home / "items.jsonl").write_text("".join(f'{{"key": "{key}", "value": "{"right" * 20}"}}\n' for key in keys))
+    (page.home / "items.jsonl").write_text("".join(f'{{"key": "{key}", "value": "{"right" * 20}"}}\n' for key in keys))
     page.shell("ringctl import items.jsonl")
 
 
-def schedule(page):
-    title = "Schedule backups with systemd"
-    assert runner.add_backup_service(page) == page.text(title, 1)
-    page.run(title, 0, 1)
-    page.run(title, 2)
+def take_backups(page, *titles):
+    fill(page)
+    page.shell(AWS)
+    for title in titles:
+        page.run(title)
+    page.run(SCHEDULE, 0, 1, on=1)
+    page.run(SCHEDULE, 2)
+    page.run("Monitor backups", 0, 1)
 
 
 def rehearse(page):
@@ -38,10 +43,16 @@ def rehearse(page):
     page.shell(f"{SCRATCH} verify items.jsonl")
 
 
+def copy_journals(page):
+    step = 2 if page.machine == runner.DESK else 1
+    page.run(UNDO, step, step + 1)
+
+
 def undo(page):
     page.run(UNDO, 0, 1)
     page.shell("ringctl set user:0 wrong && ringctl snapshot")
-    page.run(UNDO, 1)
+    copy_journals(page)
+    page.run(UNDO, 3)
     assert page.shell("ringctl get greeting").strip() == "hello"
 
 
@@ -50,7 +61,7 @@ def go_back(page):
     second = int(time.time())
     testlib.wait_for(lambda: time.time() > second + 1.1, "the next second")
     page.shell("ringctl set page:1 wrong")
-    page.run(UNDO, 1, 2)
+    copy_journals(page)
     page.substitute("2026-03-01 14:05:08", time.strftime("%F %T", time.gmtime(second)))
     page.run("Go back to a time")
     assert page.shell("ringctl get page:1").strip() == "newer"
@@ -69,11 +80,33 @@ def restore_all(page):
 
 
 def set_aside(page):
-    """A copy of the primary's journal plays the one that was set aside."""
-    node = 1 + "abc".index(page.shell("ringctl ring page:1").split()[1][0])
-    page.shell(f"cp -r lib{node}/ringcached aside && mv aside lib1/ringcached/set-aside-1 && ringctl del page:1")
+    """A copy of the journal plays the one that was set aside."""
+    page.shell("ringctl snapshot && cp -r /var/lib/ringcached aside && mv aside /var/lib/ringcached/set-aside-1 && ringctl del page:1")
     page.run("Restore a journal that was set aside")
     assert page.shell("ringctl get page:1").strip() == "newer"
+
+
+def set_aside_on_a_node(page):
+    """As the page says, the admin machine restores a copy."""
+    node = 1 + "abc".index(page.shell("ringctl ring page:1").split()[1][0])
+    page.shell(f"cp -r lib{node}/ringcached aside && ringctl del page:1")
+    page.substitute("/var/lib/ringcached/set-aside-1", "aside")
+    page.run("Restore a journal that was set aside")
+    assert page.shell("ringctl get page:1").strip() == "newer"
+
+
+def one_server(page):
+    take_backups(page, *FILES, *MORE_FILES)
+    assert float(page.shell("curl -sS http://127.0.0.1:9150/metrics | grep ^ringcache_last_backup_timestamp_seconds").split()[1]) > 0
+    rehearse(page)
+    page.machines.others[-1].kill()
+    runner.borrow(page, "persistence").run("Turn on the journal", 0, 1)
+    page.run(HISTORY)
+    page.run("Restore a backup")
+    undo(page)
+    page.run("Return to a backup")
+    for task in go_back, restore_some, set_aside:
+        task(page)
 
 
 def without_volumes(page):
@@ -101,35 +134,39 @@ def give_up(page):
 
 
 def durable(page):
-    page.run("Keep the journal's history")
+    page.run(HISTORY)
     page.run("Check a durable cluster", 0, 1)
-    page.run("Confirm only some writes")
+    runner.follow(page, "durable", "Confirm only some writes")
     without_volumes(page)
     give_up(page)
     page.shell("ringctl set order:8 paid")
-    page.run("Turn it off")
+    runner.borrow(page, "durable").roll("Turn it off")
     assert "durability: in effect" not in page.shell("ringctl status")
     assert page.shell("ringctl get order:8").strip() == "paid"
 
 
-with runner.page("doc/backup.md", "doc/durable.md#Confirm only some writes", "doc/durable.md#Turn it off",
-                 "doc/recovery.md#Check a durable cluster", "doc/recovery.md#Give up nodes of a durable cluster",
-                 "doc/recovery.md#Recover from a start without volumes") as opened:
-    runner.init_quick_cluster(opened, "queue")
-    opened.substitute("--replace", "--replace --yes")
-    fill(opened)
-    opened.shell(AWS)
-    for title in ("Take a backup", "Check a backup", "Make a backup a point in time", "Keep several backups",
-                  "Send a backup to object storage", "Replace a job that copies dump.rdb"):
-        opened.run(title)
-    schedule(opened)
-    opened.run("Monitor backups", 0, 1)
-    rehearse(opened)
-    undo(opened)
-    opened.run("Return to a backup")
+def queue(page):
+    page.substitute("not a point in time: keys could change while they were read; --consistent prevents that", "a point in time: all items are of one moment")
+    page.substitute("all nodes of 127.0.0.1:11211, with a flush", "all nodes of 10.0.0.1:6379, key by key")
+    page.substitute("all nodes of 127.0.0.1:11211", "all nodes of 10.0.0.1:6379")
+    page.substitute("  127.0.0.1:11211: covers 2 s of 2 d 0 h, with 0 B retained", "  a: covers 2 s of 2 d 0 h, with 0 B retained (no node covers less)")
+    page.substitute("ringctl flush-all --yes\n", "ringctl config set disable-flush-all no\nringctl flush-all --yes\nringctl config unset disable-flush-all\n")
+    take_backups(page, *FILES, *sized((), MORE_FILES))
+    undo(page)
+    page.run("Return to a backup")
     if FULL:
-        for task in go_back, restore_some, set_aside, restore_all, durable:
-            task(opened)
-    else:
-        for title in SLOW:
+        for task in rehearse, go_back, restore_some, set_aside_on_a_node, restore_all, durable:
+            task(page)
+
+
+with runner.page("doc/backup.md", "doc/recovery.md#Check a durable cluster", "doc/recovery.md#Give up nodes of a durable cluster",
+                 "doc/recovery.md#Recover from a start without volumes") as opened:
+    opened.substitute("--replace", "--replace --yes")
+    assert runner.add_backup_service(opened) == opened.text(SCHEDULE, 1)
+    with runner.one_server(opened, "http 127.0.0.1:9150\n") as server:
+        one_server(server)
+    runner.init_quick_cluster(opened, "queue")
+    queue(runner.on_cluster(opened))
+    if not FULL:
+        for title in "Check a durable cluster", VOLUMES, GIVE_UP:
             opened.take(title)

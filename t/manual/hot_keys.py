@@ -39,9 +39,12 @@ def cached_twice(page):
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
 runner.require("redis-cli --version", "redis-cli")
 with runner.page("doc/hot-keys.md") as opened:
+    with runner.one_server(opened) as server:
+        server.run("Cache in a Redis client")
     runner.init_quick_cluster(opened, "cache", "" if FULL else "hot-keys\n")
     if FULL:
         opened.run("Cache hot keys on every node")
+        runner.follow(opened, "cluster", "Rolling restart")
     else:
         opened.cannot_run("Cache hot keys on every node", "only the full form has the rolling restart")
     opened.shell("ringctl -s 10.0.0.1 set config old")
@@ -53,5 +56,5 @@ with runner.page("doc/hot-keys.md") as opened:
     assert testlib.wait_for(lambda: cached_twice(opened), "new cached copies")["write_waits"] == 1
     opened.run("See what is cached")
     opened.machines.others[-1].kill()
-    opened.run("Cache in a Redis client")
+    runner.on_cluster(opened).run("Cache in a Redis client")
     sidecar(opened)

@@ -80,6 +80,8 @@ class Machines:
         self.nodes = {}  # The service on each machine.
         self.others = []  # Programs that a page runs in the foreground.
         self.tls = None
+        self.tmpfs = Path(tmpfs)
+        self.variables = {}  # For all commands. They start in the directory HOME.
         for place in (directory, tmpfs):
             os.chmod(place, 0o755)
         (self.home / "shm").mkdir()
@@ -121,13 +123,27 @@ class Machines:
         state.mkdir(parents=True)
         os.chown(state, SERVICE_UID, SERVICE_UID)
 
+    def reinstall(self, number):
+        """Ends the service, and leaves the machine as the package has installed it."""
+        if number in self.nodes:
+            self.stop(number)
+        shutil.copy(TOP / "contrib" / "ringcached.conf.sample", self.etc(number) / "ringcached.conf")
+        state = self.home / f"lib{number}"
+        for path in (*self.etc(number).glob("ringcache"), *state.glob("ringcached-*"), *state.glob("ringcached/*"),
+                     *self.tmpfs.glob(f"{number}/*"), *self.home.glob(f"log{number}")):
+            if path.is_dir():
+                shutil.rmtree(path)
+            else:
+                path.unlink()
+
     def popen(self, number, command, variables=None, **options):
         """Starts COMMAND on a machine, with the replacement scripts first in its PATH."""
         environment = {name: value for name, value in os.environ.items()
                        if not name.lower().endswith("_proxy") and name not in ("RINGCTL_CONFIG", "XDG_CONFIG_HOME")}
         environment.update(variables or {}, HOME=str(self.home),
                            PATH=f"{self.home}:{os.environ['PATH']}")
-        return subprocess.Popen([self.home / "on", str(number), *command], cwd=self.home,
+        environment.update(self.variables)
+        return subprocess.Popen([self.home / "on", str(number), *command], cwd=environment["HOME"],
                                 env=environment, stdin=subprocess.DEVNULL,
                                 preexec_fn=testlib.die_with_parent, **options)
 
@@ -189,8 +205,9 @@ class Machines:
     def _reload(self, number):
         """Waits for the log line, because two signals in quick succession would merge."""
         before = self.log(number)
+        has_secret = re.search(r"(?m)^secret ", (self.etc(number) / "ringcached.conf").read_text())
         self.nodes[number].send_signal(signal.SIGHUP)
-        testlib.wait_for(lambda: "secret" in self.log(number)[len(before):],
+        testlib.wait_for(lambda: ("secret" if has_secret else "reloaded") in self.log(number)[len(before):],
                          f"a reload on machine {number}")
 
     def stop(self, number, sig=signal.SIGKILL):

@@ -1,5 +1,7 @@
 #!/usr/bin/python3
-"""doc/migration.md and import.md: the items of memcached and of files arrive in the cache of `ringctl init`, and return to memcached."""
+"""doc/migration.md and import.md: the items of memcached and of files arrive in one server, and return to memcached.
+
+The full form repeats that with the cache of `ringctl init`."""
 
 import runner
 from forms import FULL
@@ -15,6 +17,10 @@ for port in 11211, 11212:
     fill(port, b"set %d:%d 0 0 3 noreply\\r\\nold\\r\\n", b"quit\\r\\n")
 fill(6379, b"SET %d:%d old\\r\\n", b"RPUSH queue job\\r\\nQUIT\\r\\n")
 """
+SECURE = """import ssl
+context = ssl.create_default_context(cafile="ringcache-cluster/app/ca.pem")
+context.load_cert_chain("ringcache-cluster/app/app.pem")
+ringcache = Client(("10.0.0.1", 11211), tls_context=context,"""
 
 
 def start_old_caches(page):
@@ -39,7 +45,7 @@ def load_redis_files(page):
 def write_to_both(page):
     """The import copies a key that the application has counted in the old pool."""
     title = "Import a memcached pool"
-    clients = runner.Page(page.machines, "doc/migration.md").text("Move the clients")
+    clients = page.text("Move the clients")
     page.python(clients + page.text(title) + "store('11211:1', 1)\nassert count('11211:1') == 2")
     page.run(title, 1)
     assert page.shell("ringctl get 11211:1").strip() == "2"
@@ -50,20 +56,19 @@ def warm(page):
     for port in 11211, 11212:
         page.shell(f"ringctl -F /dev/null -s 10.0.0.5:{port} set user:42 Grace")
     page.substitute("warm-hash modula\n", "warm-hash modula\nwarm-timeout 60000\n")  # A busy machine must not look like a dead old server.
-    page.run(title, 0, 1)
-    runner.testlib.wait_for(lambda: set(page.shell("ringctl stats warm | grep servers_warming").split()[2::3]) == {"2"}, "both old servers")
+    if len(page.machines.nodes) == 1:
+        page.run(title, 0, 1)
+    else:
+        page.roll(title)
+        page.shell("ringctl warm resume")
+    runner.testlib.wait_for(lambda: set(page.shell("ringctl stats warm | grep -o 'servers_warming.*'").split()[1::2]) == {"2"}, "both old servers")
     page.run(title, 1)
     page.python(page.text("Move the clients") + "ringcache.set('price', 1)\nchanged('price', 2)\nassert ringcache.get('price') != b'1'")
     page.run("Move the clients", 1)
     page.run("Resume warming")
 
 
-runner.require("command -v memcached redis-server && redis-cli --version", "memcached, redis-server or redis-cli")
-runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
-with runner.page("doc/migration.md", "doc/import.md") as page:
-    runner.init_quick_cluster(page, "cache", "peer-timeout 60000\n", alone=not FULL)
-    if not FULL:
-        page.substitute("10.0.0.1 10.0.0.2 10.0.0.3", "10.0.0.1")
+def tasks(page):
     start_old_caches(page)
     load_redis_files(page)
     write_to_both(page)
@@ -73,3 +78,16 @@ with runner.page("doc/migration.md", "doc/import.md") as page:
     for key in "11211:0", "11212:999":
         assert page.shell(f"ringctl get {key}").strip() == "old"
     warm(page)
+
+
+runner.require("command -v memcached redis-server && redis-cli --version", "memcached, redis-server or redis-cli")
+runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
+with runner.page("doc/migration.md", "doc/import.md") as opened, runner.one_server(opened) as server:
+    tasks(server)
+
+if FULL:
+    with runner.page("doc/migration.md", "doc/import.md") as opened:
+        runner.init_quick_cluster(opened, "cache", "peer-timeout 60000\n")
+        cluster = runner.on_cluster(opened)
+        cluster.substitute('ringcache = Client(("127.0.0.1", 11211),', SECURE)
+        tasks(cluster)

@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""The pages on monitoring, troubleshooting and the protocol, and changes of settings, on the cache of `ringctl init`."""
+"""The pages on monitoring, troubleshooting and the protocol, and changes of settings, on one server and on the cache of `ringctl init`."""
 
 import contextlib
+import re
 import socket
 import subprocess
 import threading
@@ -10,11 +11,19 @@ import runner
 from runner import testlib
 
 PLAIN_PORT = 11212  # The tunnel ends here, because ringctl uses no TLS on a Unix socket.
-LOAD = """
+HTTP = "Dashboard, metrics and probes"
+ALERTS = "Load the alerts"
+PLAIN = """
+import socket, time
+server = socket.create_connection(("127.0.0.1", 11211))
+"""
+SECURE = """
 import socket, ssl, time
 context = ssl.create_default_context(cafile="ringcache-cluster/app/ca.pem")
 context.load_cert_chain("ringcache-cluster/app/app.pem")
 server = context.wrap_socket(socket.create_connection(("10.0.0.1", 11211)), server_hostname="10.0.0.1")
+"""
+LOAD = """
 while True:
     server.sendall(b"get user:42 user:42 user:42 config\\r\\n" * 5)
     server.recv(65536)
@@ -22,18 +31,20 @@ while True:
 """
 
 
-def find_hot_key(page):
-    (page.machines.home / "load.py").write_text(LOAD)
+def find_hot_key(page, connect):
+    (page.home / "load.py").write_text(connect + LOAD)
     page.background("/usr/bin/python3 load.py")
-    testlib.wait_for(lambda: "config" in page.shell("ringctl -s 10.0.0.1 hotkeys"), "hot keys")
+    testlib.wait_for(lambda: "config" in page.shell("ringctl hotkeys"), "hot keys")
     page.run("Find hot keys and large items")
+    page.machines.others[-1].kill()
 
 
 def check_prometheus(page):
     """promtool accepts the configurations of the page and of contrib/prometheus/README.md."""
     source = runner.TOP / "contrib" / "prometheus"
     page.substitute("/usr/share/ringcache/prometheus", str(source))
-    assert "rules found" in page.run("Load the alerts")
+    assert "rules found" in page.run(ALERTS, 0, 1)
+    assert "rules found" in page.shell(re.sub(r"(?m)^ +static_configs.*\n", page.text(ALERTS, 1), page.text(ALERTS)))
     block, = runner.read_blocks("contrib/prometheus/README.md")
     rules = (source / "ringcache.rules.yml").read_text(encoding="utf-8")
     (page.machines.home / "prometheus.yml").write_text(block.text)
@@ -74,31 +85,47 @@ def check_through_tunnel(machines):
 
 
 def change_a_setting(page):
-    page.substitute("memory-limit 5g", "memory-limit 128m")
     assert "no setting differs" in page.run("Change a setting")
     page.run("Reload the configuration")
+
+
+def everywhere(page, address, connect):
+    """The tasks that one server and a cluster have in common."""
+    for title in ("Check health", "Check whether a node is ready", "Store, read and delete an item", "Delete all keys with a prefix",
+                  "Write only if nothing has changed", "Statistics", "Look up a statistic of a feature", "stats losses"):
+        page.run(title)
+    page.run(HTTP, 1)
+    with page.machines.connect(1, address) as client:
+        for title in "Meta commands", "Administration":
+            page.converse(title, client)
+    page.shell("ringctl set order:7 paid")
+    find_hot_key(page, connect)
+    page.run("Explain a low hit ratio")
+    page.run("Explain high latency", 0, 1)
+    page.run("Address a pool over REST")
+    change_a_setting(page)
 
 
 runner.require("command -v promtool", "promtool")
 with runner.page("doc/monitoring.md", "doc/troubleshooting.md", "doc/protocol.md",
                  "doc/configuration.md#Change a setting", "doc/configuration.md#Reload the configuration") as opened:
+    with runner.one_server(opened) as server:
+        server.run(HTTP, 0, 1)
+        server.run("REST API", 0, 1)
+        everywhere(server, "127.0.0.1", PLAIN)
     runner.init_quick_cluster(opened, "cache", f"listen 0.0.0.0, notls:127.0.0.1:{PLAIN_PORT}\n")
     opened.machines.log_in()
-    opened.run("Check health")
-    opened.run("Check whether a node is ready")
-    assert opened.run("Dashboard, metrics and probes").split()[1] == "3"
-    for title in ("REST API", "Store, read and delete an item", "Delete all keys with a prefix", "Write only if nothing has changed",
-                  "Statistics", "Look up a statistic of a feature", "stats losses"):
-        opened.run(title)
+    cluster = runner.on_cluster(opened)
+    cluster.substitute("0.57\n", "0.57 ...\n")  # The column "node".
+    cluster.substitute("string       4\n", "string 4 ...\n")
+    cluster.substitute("from ringctl config set\n", "from ringctl config set; overrides 4096 from /etc/ringcached.conf:9\n")
+    cluster.run("REST API", 1)
+    assert cluster.shell("api https://10.0.0.1:9150/metrics | grep ^ringcache_cluster_voters").split()[1] == "3"
     assert "\nEND" in opened.shell("printf 'get missing\\nquit\\n' | " + opened.text("Protocol reference"))
     with opened.machines.connect(1) as client:
-        for title in "Meta commands", "Administration", "Waiting for replicas", "Reading from the primary":
+        for title in "Waiting for replicas", "Reading from the primary":
             opened.converse(title, client)
-    find_hot_key(opened)
-    opened.run("Explain a low hit ratio")
-    opened.run("Explain high latency", 0, 1)
+    everywhere(cluster, "10.0.0.1", SECURE)
     opened.cannot_run("Trace with USDT probes", "it needs BPF; t/exec/probes.py checks the probes")
-    opened.run("Address a pool over REST")
     check_prometheus(opened)
-    change_a_setting(opened)
     check_through_tunnel(opened.machines)

@@ -31,7 +31,6 @@ wait $pid
 grep -q '^the copy is complete' followed
 """
 WRITERS = """
-cli() { redis-cli --no-auth-warning --cacert ringcache-cluster/app/ca.pem -u "$(cat ringcache-cluster/app/url)" "$@"; }
 stop_writers() { redis-cli -h 10.0.0.5 INCR counter; }
 start_writers_on_ringcache() { cli INCR counter; }
 """
@@ -69,9 +68,19 @@ def move_in(page):
     page.run("Verify and switch")
     page.run("Start again")
     page.shell(WRITERS)
-    assert re.findall(r"(?m)^\d+$", page.run("Switch with a script")) == ["251", "252"]
+    before = int(page.shell("redis-cli -h 10.0.0.5 GET counter"))
+    assert re.findall(r"(?m)^\d+$", page.run("Switch with a script")) == [str(before + 1), str(before + 2)]
     page.run("Start again")
     page.run("Import without replication")
+
+
+def one_server(page):
+    page.shell('cli() { redis-cli -p 6379 "$@"; }')
+    move_in(page)
+    for title in "Prepare Redis", "Copy the keys", "Verify and switch back":
+        page.run(title)
+    page.substitute("RDB version 10, for Redis 7.0 or later", "RDB version 9, for Redis 5 or later")  # There is no stream yet.
+    page.run("Write an RDB file")
 
 
 def move_back(page):
@@ -123,12 +132,18 @@ runner.require("/usr/bin/python3 -c 'import redis'", "redis-py")
 with runner.page("doc/from-redis.md") as opened:
     opened.shell(CERTIFICATES)
     opened.background(REDIS, on=OLD)
-    runner.init_quick_cluster(opened, "redis", alone=not FULL)  # Each node adds a TLS handshake to every command.
     wait_for_redis(opened, 6379)
     opened.shell(FILL)
-    move_in(opened)
+    with runner.one_server(opened, "profile redis\ndata-dir /var/lib/ringcached\n", 6379) as server:
+        one_server(server)
+    runner.init_quick_cluster(opened, "redis", alone=not FULL)  # Each node adds a TLS handshake to every command.
+    if FULL:
+        move_in(runner.on_cluster(opened))
+    else:
+        runner.on_cluster(opened).run("Import without replication")
     move_back(opened)
     move_securely(opened)
     if FULL:
         move_with_requirepass(opened)
     opened.run("Verify and switch back", 1)
+    opened.shell("ringctl shutdown")

@@ -1,31 +1,37 @@
 #!/usr/bin/python3
-"""doc/persistence.md and flash.md: the cache of `ringctl init` keeps its items through a crash, and holds more than its memory.
+"""doc/persistence.md and flash.md: one server and the cache of `ringctl init` keep their items through a crash, and hold more than their memory.
 
-The short form has one crash of all nodes in place of the rolling restarts."""
+In the short form, the cluster has one crash of all nodes in place of the rolling restarts."""
 
 import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 import runner
-from forms import FULL
-from machines import testlib
+from forms import FULL, sized
+from runner import NODES, testlib
 
 GROW = "Grow a standalone server into a cluster"
-PACKAGED = "With the packaged service"
+CARRY = "Carry the items over"
+JOURNAL = "Turn on the journal"
+KEYS = "Write less to the disk"
+FLASH = "Turn it on"
 MEMORY_FILE = "Use a memory file"
 WARM = "Keep it warm across restarts"
-NODES = (1, 2, 3)
 CLIENT = """
 import ssl
 from pymemcache.client.base import Client
 context = ssl.create_default_context(cafile="ringcache-cluster/app/ca.pem")
 context.load_cert_chain("ringcache-cluster/app/app.pem")
 cache = Client(("10.0.0.1", 11211), tls_context=context, default_noreply=False)
-keys = ["page:%015d" % n for n in range(3000)]
 """
-FILL = "for first in range(0, len(keys), 50): cache.set_many({key: key * 600 for key in keys[first:first + 50]})"
-READ = "for key in keys[::20]: assert cache.get(key) in (None, key.encode() * 600)"
+LOCAL_CLIENT = """
+from pymemcache.client.base import Client
+cache = Client(("127.0.0.1", 11211), default_noreply=False)
+"""
+PAGES = 'keys = ["page:%015d" % n for n in range(3000)]\n'
+FILL = PAGES + "for first in range(0, len(keys), 50): cache.set_many({key: key * 600 for key in keys[first:first + 50]})"
+READ = PAGES + "for key in keys[::20]: assert cache.get(key) in (None, key.encode() * 600)"
 
 
 def grow(page):
@@ -36,10 +42,38 @@ def grow(page):
     assert "adopted the items of a standalone server" in page.machines.log(1)
 
 
-def packaged(page):
-    page.shell("systemctl start ringcached; ringctl set greeting hello", on=4)
-    page.run(PACKAGED, on=4)
-    assert page.shell("systemctl restart ringcached; ringctl get greeting", on=4).strip() == "hello"
+def greeting(page):
+    return page.shell("ringctl get greeting").strip()
+
+
+def crash(page):
+    page.machines.stop(1)
+    page.machines.start(1)
+
+
+def server_journal(page):
+    page.shell("ringctl set greeting hello")
+    page.run(MEMORY_FILE)
+    assert greeting(page) == "hello"
+    page.run(CARRY)
+    page.run(JOURNAL)
+    for title in "Save a snapshot now", "Monitor the journal", "Acknowledge only synced writes":
+        page.run(title)
+    page.shell("ringctl config unset sync")
+    assert page.run("Sync single writes with WAITAOF").split() == ["OK", "1", "0"]
+    crash(page)
+    assert greeting(page) == "hello" and page.shell("ringctl get order:7").strip() == "paid"
+
+
+def server_flash(page):
+    page.run(FLASH)
+    page.run(WARM, 0, 1)
+    page.python(LOCAL_CLIENT + FILL)
+    assert flash_hits(page, LOCAL_CLIENT) > 0
+    page.run("Check it")
+    page.run(KEYS)
+    assert int(page.run(WARM, 1).split()[1]) > 0
+    page.run("Leave a pool out of the journal")
 
 
 def crash_all(page):
@@ -52,37 +86,43 @@ def crash_all(page):
 
 
 def memory_file(page):
-    page.run(MEMORY_FILE)
+    page.roll(MEMORY_FILE)
     page.shell("ringctl set greeting hello && ringctl shutdown")
     for number in NODES:
         assert page.machines.nodes.pop(number).wait(testlib.PATIENCE) == 0
     with ThreadPoolExecutor(len(NODES)) as pool:
         list(pool.map(page.machines.start, NODES))
     page.shell("ringctl wait")
-    assert page.shell("ringctl get greeting").strip() == "hello"
+    assert greeting(page) == "hello"
 
 
 def journal(page):
-    for title in "Turn on the journal", "Save a snapshot now", "Monitor the journal", "Acknowledge only synced writes":
+    page.run(JOURNAL, 1)
+    for title in "Save a snapshot now", "Monitor the journal", "Acknowledge only synced writes":
         page.run(title)
     page.shell("ringctl config unset sync")
+    page.substitute("WAITAOF 1 0", "WAITAOF 1 1")
     page.run("Sync single writes with WAITAOF")
-    page.run("Turn it on")
+    if FULL:
+        page.roll(FLASH)
+    else:
+        for number in NODES:
+            page.shell(page.text(FLASH).replace("systemctl restart ringcached", ""), on=number)
     crash_all(page)
     assert page.shell("ringctl get order:7").strip() == "paid"
 
 
-def flash_hits(page):
-    page.python(CLIENT + READ)
-    return sum(int(line.split()[2]) for line in page.shell("ringctl stats flash | grep ' hits '").splitlines())
+def flash_hits(page, client=CLIENT):
+    page.python(client + READ)
+    return sum(int(line.split()[-1]) for line in page.shell("ringctl stats flash | grep -w hits").splitlines())
 
 
 def flash(page):
     page.python(CLIENT + FILL)
     assert flash_hits(page) > 0
     page.run("Check it")
-    page.run(WARM, 0, 1)
     if FULL:
+        page.roll(WARM)
         page.python(CLIENT + FILL)
         time.sleep(3)  # The page promises about two seconds.
         crash_all(page)
@@ -96,7 +136,7 @@ def recover(page):
     runner.follow(page, "recovery", "Recover a failed node")
     for number in 2, 3:
         page.machines.stop(number)
-    recovery = runner.Page(page.machines, "doc/recovery.md")
+    recovery = runner.borrow(page, "recovery")
     recovery.substitute("users trust", "users trust --yes")
     recovery.run("Recover from a loss of quorum")
     page.shell("! ringctl get order:7")
@@ -105,21 +145,19 @@ def recover(page):
 runner.require("redis-cli --version && /usr/bin/python3 -c 'import pymemcache'", "redis-cli or pymemcache")
 with runner.page("doc/persistence.md", "doc/flash.md") as opened:
     opened.substitute("/var/cache/ringcached/flash:40g", "/var/lib/ringcached/flash:64m")  # The machines share /var/cache.
+    with runner.one_server(opened, "memory-limit 16\n") as server:
+        server_journal(server)
+        server_flash(server)
+    runner.init_quick_cluster(opened, "cache", "memory-limit 16\n" + sized("data-dir /var/lib/ringcached\n", ""))
+    cluster = runner.on_cluster(opened)
     if FULL:
-        packaged(opened)
-        runner.init_quick_cluster(opened, "cache", "memory-limit 16\n")
-        memory_file(opened)
-    else:
-        opened.take(PACKAGED)
-        opened.cannot_run(MEMORY_FILE, "only in the full form")
-        opened.substitute("ssh $host systemctl restart ringcached && ringctl wait || break", "")
-        runner.init_quick_cluster(opened, "cache", "memory-limit 16\ndata-dir /var/lib/ringcached\n")
-    journal(opened)
-    flash(opened)
-    opened.run("Write less to the disk")
-    opened.run("Leave a pool out of the journal")
+        memory_file(cluster)
+        cluster.roll(JOURNAL)
+    journal(cluster)
+    flash(cluster)
+    cluster.run("Leave a pool out of the journal")
     if FULL:
-        recover(opened)
+        recover(cluster)
 
 if FULL:
     with runner.page("doc/membership.md#Grow a standalone server into a cluster") as opened:

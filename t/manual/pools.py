@@ -1,11 +1,14 @@
 #!/usr/bin/python3
-"""doc/pools.md, memory.md, recipes.md and limits.md, on the cache of `ringctl init`."""
+"""doc/pools.md, memory.md, recipes.md and limits.md, on one server.
+
+The cache of `ringctl init` repeats the tasks, in the short form without compression and the recipes."""
 
 import json
 import re
 import shlex
 
 import runner
+from forms import FULL
 from machines import DESK, testlib
 from resp import encode
 
@@ -105,8 +108,7 @@ def pools(page):
 
 def recipes(page, client):
     for title, check in CHECKS.items():
-        page.python(page.text("Recipes") + page.text(title) + check)
-    assert "VERSION" in page.shell(r"printf 'version\nquit\n' | " + page.text("Recipes", 1).strip() + " 2>&1 || true")
+        page.python(page.text("Recipes") + page.text(title).replace("6379", "11211") + check)
     for title in "Stampede protection with leases", "Stale-while-revalidate", "Invalidate a group of keys":
         page.converse(title, client)
     settings = re.findall(r'(\S+) = "?([^"\n]*)', page.text("Sessions"))
@@ -133,19 +135,33 @@ def with_compression(page, client):
     page.run("Compress values", 1)
 
 
+def tasks(page, is_whole=True):
+    for title in "Create a pool", "List, change and remove pools":
+        page.run(title)
+    with page.machines.connect(page.machine, "127.0.0.1") as client:
+        memory(page, client)
+    page.shell("ringctl flush-all --yes")
+    if is_whole:
+        with page.machines.connect(page.machine, "127.0.0.1") as client:
+            with_compression(page, client)
+    else:
+        page.run("Set a default TTL and jitter")
+        pools(page)
+    page.run("Choose what is evicted")
+
+
 runner.require("redis-cli --version && command -v stunnel", "redis-cli or stunnel")
 runner.require("/usr/bin/python3 -c 'import pymemcache, redis'", "pymemcache or redis-py")
 runner.require("php -m | grep -q memcached", "php-memcached")
 with runner.page("doc/pools.md", "doc/memory.md", "doc/recipes.md", "doc/limits.md") as opened:
+    with runner.one_server(opened) as server:
+        tasks(server)
     runner.init_quick_cluster(opened, "cache")
-    (opened.machines.home / "stunnel.conf").write_text(STUNNEL)
+    cluster = runner.on_cluster(opened)
+    cluster.substitute("bytes      db\n", "bytes db node\n")
+    cluster.run("Limits")
+    assert "provide" in cluster.shell("ringcached -u ringcached --config=/etc/ringcached.conf --check-config", on=1)
+    (opened.home / "stunnel.conf").write_text(STUNNEL)
     opened.background("stunnel stunnel.conf")
-    for heading in "Limits", "Create a pool", "List, change and remove pools":
-        opened.run(heading)
     opened.machines.wait_for_port(DESK, "127.0.0.1")
-    with opened.machines.connect(DESK, "127.0.0.1") as connection:
-        memory(opened, connection)
-    opened.shell("ringctl flush-all --yes")
-    with opened.machines.connect(DESK, "127.0.0.1") as connection:
-        with_compression(opened, connection)
-    opened.run("Choose what is evicted")
+    tasks(cluster, is_whole=FULL)

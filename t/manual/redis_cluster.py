@@ -36,6 +36,8 @@ def behind_nat(page):
 
 runner.require("/usr/bin/python3 -c 'import redis.cluster'", "python3-redis")
 with runner.page("doc/redis-cluster.md") as opened:
+    with runner.one_server(opened) as server:
+        server.run("Start one server")
     new_cluster(opened)
     move_to_slots(opened)
     behind_nat(opened)

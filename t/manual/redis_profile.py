@@ -116,6 +116,10 @@ def stop_servers(page):
 runner.require("/usr/bin/python3 -c 'import redis'", "python3-redis")
 with runner.page("doc/redis-profile.md", "doc/placement.md", "doc/client-failover.md#Use Sentinel",
                  "doc/queues.md#Keep every job through a failover", "doc/queues.md#No timeout takes a job") as opened:
+    with runner.one_server(opened) as server:
+        server.run("Start one server")
+        server.substitute("ringctl stats", "ringctl -s 6379 stats")
+        server.run("No timeout takes a job")
     one_server(opened)
     protected_mode(opened)
     peers_ignore_protected_mode(opened)
@@ -127,5 +131,5 @@ with runner.page("doc/redis-profile.md", "doc/placement.md", "doc/client-failove
     opened.run("Start three nodes")
     opened.run("Use Sentinel")
     opened.run("Keep every job through a failover")
-    opened.run("No timeout takes a job")
+    runner.on_cluster(opened).run("No timeout takes a job")
     outgrow(opened)

@@ -24,11 +24,14 @@ def protected_mode(page):
 with runner.page("doc/client-failover.md#Add the sentinel port or master names",
                  "doc/redis-cluster.md#Add the port to an existing cluster") as opened:
     runner.init_quick_cluster(opened, "queue")
-    loop = opened.text(ADD_PORT)
-    opened.shell(loop if FULL else loop.replace("ssh $host systemctl restart ringcached && ringctl wait", "true"))  # One rolling restart adds both.
+    if FULL:
+        opened.run(ADD_PORT, 0, 1)
+    else:  # One rolling restart adds both.
+        for number in runner.NODES:
+            opened.shell(opened.text(ADD_PORT).replace("systemctl restart ringcached", ""), on=number)
     opened.run(ADD_SENTINEL, 0, 1)
     runner.follow(opened, "client-failover", "Use Sentinel", 0, 1)
     opened.run(ADD_SENTINEL, 1)
-    runner.follow(opened, "redis", "Connect a client", 0, 1)
+    runner.follow(opened, "redis", "Connect a client", 1, 2)
     opened.run(ADD_PORT, 1)
     protected_mode(opened)

@@ -1,9 +1,11 @@
 """Runs the code blocks of a manual page as they are printed. See README.md in this directory."""
 
 import contextlib
+import copy
 import dataclasses
 import hashlib
 import re
+import shutil
 import subprocess
 import tempfile
 
@@ -14,6 +16,9 @@ import netlab
 FENCE = re.compile(r"(?ms)^(?P<level>#+) (?P<title>[^\n]*)$|^```(?P<language>\w*)\n(?P<text>.*?)^```$")
 PROMPT = re.compile(r"(?m)^\$ ((?:.*\\\n)*.*\n)((?:(?!\$ ).*\n)*)")
 PLAIN = "doc/cluster.md#Run a cluster without init"
+NODES = (1, 2, 3)
+SERVER = "127.0.0.1:11211"
+WHERE = re.compile(r"(?:^|\. |\.\*\* )(?:On|Then on) (each node in turn|each node|`[a-d]`(?: and `[a-d]`)?)")
 TOKEN = re.compile(r" c(\d+)")
 NUMBER = r"[-+]?\d[\d.,]*(?: ?(?:[kKMG]i?B?|B|[nmuµ]?s|min|%)(?!\w))?"
 # Functions and lower-case variables carry over to the next block, as in one terminal.
@@ -28,17 +33,21 @@ class Block:
     language: str
     text: str
     part: str  # PATH#TITLE, with the last heading of level 1 or 2
+    place: tuple  # The page and the offset, which identify the block in a copy of the page
+    where: str  # The machines that the line above the block names, if any
 
 
 def read_blocks(path):
     """The fenced blocks of a page, each with the heading above it."""
     blocks, title, part = [], "", ""
-    for match in FENCE.finditer((TOP / path).read_text(encoding="utf-8")):
+    text = (TOP / path).read_text(encoding="utf-8")
+    for match in FENCE.finditer(text):
         if match["title"]:
             title = match["title"]
             part = f"{path}#{title}" if len(match["level"]) <= 2 else part
         else:
-            blocks.append(Block(title, match["language"], match["text"], part))
+            where = WHERE.search(text[:match.start()].rstrip().rpartition("\n")[2])
+            blocks.append(Block(title, match["language"], match["text"], part, (path, match.start()), where[1] if where else ""))
     return blocks
 
 
@@ -82,12 +91,21 @@ class Page:
         self.machines = machines
         self.blocks = [block for path in paths for block in blocks_of(path)]
         self.unused = list(self.blocks)
+        self.home = machines.home
+        self.machine = DESK  # Where a block runs, unless the page or the script names a machine.
+
+    def copy(self):
+        """The same page for other servers, with its own substitutions. A block that the copy takes counts as checked."""
+        other = copy.copy(self)
+        other.blocks = [copy.copy(block) for block in self.blocks]
+        return other
 
     def take(self, title, first=0, last=None):
         """Blocks FIRST to LAST (exclusive) of a section. The caller must check them."""
         blocks = [block for block in self.blocks if block.title == title][first:last]
         assert blocks, f"{self.path} has no such block under {title!r}"
-        self.unused = [block for block in self.unused if block not in blocks]
+        places = {block.place for block in blocks}
+        self.unused[:] = [block for block in self.unused if block.place not in places]
         return blocks
 
     def substitute(self, shown, real):
@@ -98,11 +116,16 @@ class Page:
     def text(self, title, index=0):
         return self.take(title, index, index + 1)[0].text
 
-    def run(self, title, first=0, last=None, on=DESK):
+    def run(self, title, first=0, last=None, on=None):
         """Runs blocks of a section on a machine, and returns their output."""
-        return "".join([self._run(block, on) for block in self.take(title, first, last)])
+        return "".join([self._run_where_named(block, on) for block in self.take(title, first, last)])
 
-    def start(self, title, index=0, on=DESK):
+    def roll(self, title, index=0):
+        """Runs a block on each running node in turn, as the pages describe a rolling restart."""
+        block, = self.take(title, index, index + 1)
+        return self._run_where_named(dataclasses.replace(block, where="each node in turn"), None)
+
+    def start(self, title, index=0, on=None):
         """Starts a block that consists of one long-running command."""
         self.background(self.text(title, index), on)
 
@@ -127,6 +150,15 @@ class Page:
             for script in re.findall(r"\bscript/\w+", block.text):
                 assert (TOP / script).is_file(), script
 
+    def _run_where_named(self, block, on):
+        if on or not block.where:
+            return self._run(block, on)
+        if block.where == "each node in turn":
+            return "".join([self._run(block, number) + self.shell("ringctl wait", DESK) for number in sorted(self.machines.nodes)])
+        numbers = NODES if block.where == "each node" else [1 + "abcd".index(name) for name in re.findall("`(.)`", block.where)]
+        return "".join([self._run(dataclasses.replace(block, text=block.text.replace("address=10.0.0.1", f"address=10.0.0.{number}")), number)
+                        for number in numbers])
+
     def _run(self, block, on):
         if block.language == "sh":
             return self.shell(block.text, on)
@@ -140,20 +172,21 @@ class Page:
         assert matches(shown, printed), f"{self.path} shows different output:\n{shown}"
         return printed
 
-    def python(self, text, on=DESK):
+    def python(self, text, on=None):
         """Runs a program. A comment `# prints TEXT` promises a line of output."""
         printed = self._execute(["/usr/bin/python3", "-c", text], text, on)
         for line in re.findall(r"# prints (.*)", text):
             assert line in printed.splitlines(), f"{self.path} promises {line!r}"
         return printed
 
-    def shell(self, text, on=DESK):
+    def shell(self, text, on=None):
         return self._execute(["bash", "-eo", "pipefail", "-c", SESSION + text], text, on)
 
-    def background(self, text, on=DESK):
-        self.machines.others.append(self.machines.popen(on, ["bash", "-c", "exec " + text]))
+    def background(self, text, on=None):
+        self.machines.others.append(self.machines.popen(on or self.machine, ["bash", "-c", "exec " + text]))
 
     def _execute(self, command, text, on):
+        on = on or self.machine
         print(re.sub("(?m)^", f"{on}$ ", text.rstrip()), flush=True)
         process = self.machines.popen(on, command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         try:
@@ -188,6 +221,51 @@ def page(*paths, count=DESK):
     assert not left, f"{opened.path}: unchecked blocks under {left}"
 
 
+@contextlib.contextmanager
+def one_server(opened, options="", port=11211):
+    """A copy of the page whose blocks run beside the package's server on machine 1, with no TLS, users or remembered connection.
+
+    Afterwards the machine is fresh, so a cluster can follow.
+    """
+    machines = opened.machines
+    single = opened.copy()
+    single.machine = 1
+    single.home = machines.home / "single"
+    single.home.mkdir()
+    machines.variables = {"HOME": str(single.home), "RINGCTL_SERVER": f"127.0.0.1:{port}"}
+    config = machines.etc(1) / "ringcached.conf"
+    packaged = re.sub(r"(?m)^memory-file .*\n", "", config.read_text()) if "data-dir" in options else config.read_text()
+    config.write_text(packaged + "threads 1\n" + options)
+    machines.start(1)
+    yield single
+    machines.reinstall(1)
+    machines.variables = {}
+    shutil.rmtree(single.home)
+
+
+def on_cluster(opened, names="abc"):
+    """A copy of the page for a cluster of `ringctl init`, with the changes of "Adapt the examples" in doc/configuration.md."""
+    def adapt(match):
+        command, shown = match.groups()
+        if command.startswith("ringctl stats") and not shown.startswith("a "):
+            shown = "".join(f"{name} {line}" for name in names for line in shown.splitlines(keepends=True))
+        elif command.startswith("ringctl config get") and " on a" not in shown:
+            shown = re.sub(r"(?m)^(.*?) from ", rf"\1 on {', '.join(names)}: from ", shown)
+        elif shown.startswith(SERVER):
+            shown = "".join(shown.replace(SERVER, name) for name in names)
+        return "$ " + command + re.sub(rf"(effect on|restart of) {SERVER}", rf"\1 {', '.join(names)}", shown)
+
+    cluster = opened.copy()
+    for block in cluster.blocks:
+        if block.language == "console":
+            block.text = PROMPT.sub(adapt, block.text)
+    cluster.substitute("redis-cli -p 11211", "cli")
+    cluster.substitute("curl -sS http://127.0.0.1:9150", "curl -sS --cacert ringcache-cluster/app/ca.pem https://10.0.0.1:9150")
+    with open(opened.home / ".session", "a", encoding="utf-8") as session:
+        session.write(borrow(opened, "redis").text("Connect a client", 1))
+    return cluster
+
+
 def start_cluster(opened):
     """Starts the cluster that doc/cluster.md sets up, which other pages refer to."""
     Page(opened.machines, PLAIN).run("Start a cluster")
@@ -206,11 +284,18 @@ def assert_members(opened, items, **members):
     opened.machines.assert_filled(items)
 
 
+def borrow(opened, name):
+    """All of doc/NAME.md, which other scripts check."""
+    other = Page(opened.machines)
+    other.path = f"doc/{name}.md"
+    other.blocks = read_blocks(other.path)
+    other.machine, other.home = opened.machine, opened.home
+    return other
+
+
 def follow(opened, name, title, first=0, last=None):
-    """Runs a section of doc/NAME.md, which another script checks too."""
-    path = f"doc/{name}.md"
-    part = f"{path}#{title}"
-    return Page(opened.machines, part if part in tested() else path).run(title, first, last)
+    """Runs a section of doc/NAME.md, which another script checks too, on a cluster."""
+    return on_cluster(borrow(opened, name)).run(title, first, last)
 
 
 def init_cluster(security, kind, options="", prepare=None):
@@ -229,8 +314,12 @@ def init_cluster(security, kind, options="", prepare=None):
 
 
 def add_backup_service(opened):
-    """In place of systemd, systemctl runs the unit's command with the unit's variables. Returns the default command."""
+    """In place of systemd, systemctl runs the unit's command with the unit's variables. Returns the default command.
+
+    Call it before the cluster starts, because `start` adds the connection to the package's file.
+    """
     unit = (TOP / "contrib/ringcached-backup.service.in").read_text(encoding="utf-8")
+    shutil.copy(TOP / "debian/ringcached.ringcached-backup.default", opened.machines.etc(1) / "default/ringcached-backup")
     defaults, settings, command = re.search(r"Environment=(.*)\nEnvironmentFile=-(.*)\nExecStart=@bindir@/(.*)", unit).groups()
     systemctl = opened.machines.home / "systemctl"
     systemctl.write_text(f"""#!/bin/sh

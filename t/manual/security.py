@@ -1,5 +1,7 @@
 #!/usr/bin/python3
-"""doc/security.md and users.md: the secure cluster starts, admits its users and refuses everyone else."""
+"""doc/security.md and users.md: one server and the secure cluster admit their users, and refuse everyone else."""
+
+import re
 
 import runner
 from forms import FULL
@@ -8,6 +10,36 @@ from runner import testlib
 ADMIN = "ringcache-cluster/admin"
 APP = "ringcache-cluster/app"
 STRANGER = "ringctl -F /dev/null -s 10.0.0.1"
+
+
+def served(page, address):
+    return page.shell(f"sleep 0.1; openssl s_client -connect {address} 2>/dev/null | sed -n '/BEGIN CERT/,/END CERT/p'")
+
+
+def password_and_tls(page):
+    page.run("Require a password")
+    page.shell("! ringctl -F /dev/null get greeting")
+    page.run("Turn on TLS")
+    assert page.shell("ringctl get greeting").strip() == "hello"
+    page.shell("! ringctl -F /dev/null -W /etc/ringcache/password get greeting")
+    page.run("Renew the certificates", 0, 1)
+    page.shell("systemctl reload ringcached")
+    wanted = page.shell("openssl x509 -in ringcache-ca/server.pem")
+    testlib.wait_for(lambda: served(page, "127.0.0.1:11211") == wanted, "the renewed certificate")
+
+
+def server_users(page):
+    page.run("Turn on users")
+    page.shell("! ringctl -F /dev/null set probe ok")
+    page.run("Add or change a user", 0, 1)
+    page.shell("cp app.password old.password")
+    page.run("Rotate a password")
+    assert "wrong password" in page.shell("! ringctl users check app <old.password")
+    page.run("Log in", 0, 1)
+    page.run("Use the ACL commands", 0, 1)
+    page.run("Use the ACL commands", 2)
+    page.run("Restore access", 0, 1)
+    assert page.shell("ringctl users list | cut -d' ' -f1").split() == ["app", "ops"]
 
 
 def refusals(page):
@@ -26,24 +58,27 @@ def through_stunnel(page):
 
 
 def change_passwords(page):
-    page.run("Rotate a password")
+    page.shell(f"cp {APP}/password old.password")
+    assert "saved the new URL in" in page.run("Rotate a password")
+    assert page.shell("cli PING") == "PONG\n"
+    assert "wrong password" in page.shell(f"cmp app.password {APP}/password; ! ringctl users check app <old.password")
     page.shell(f"echo ops:forgotten > {ADMIN}/ops.login")
-    page.run("Restore access")
+    page.run("Restore access", 1)
 
 
 def change_certificates(page):
     """The nodes load the renewal and the revocation together, which saves a wait."""
-    page.run("Add or change a user")
+    page.run("Add or change a user", 1)
+    assert re.search(r"(?m)^worker +certificate +read,write +queue:$", page.shell("ringctl users list"))
     worker = f"{STRANGER} --ca={APP}/ca.pem --cert={ADMIN}/clients/worker.pem --key={ADMIN}/clients/worker.key"
     page.shell(f"{worker} set queue:1 x")
     assert "not permitted" in page.shell(f"! {worker} set other:1 x")
     assert "audit: worker at " in page.machines.log(1)
-    page.run("Renew the certificates")
+    page.run("Renew the certificates", 1)
     page.run("Revoke a certificate")
-    served = "sleep 0.3; openssl s_client -connect 10.0.0.3:11211 2>/dev/null | sed -n '/BEGIN CERT/,/END CERT/p'"
     wanted = page.shell("openssl x509 -in ringcache-cluster/c/node.pem")
     testlib.wait_for(lambda: "rejected the --cert" in page.shell(f"{worker} set queue:1 x && sleep 0.3 || true"), "the revocation")
-    testlib.wait_for(lambda: page.shell(served) == wanted, "the renewed certificate")
+    testlib.wait_for(lambda: served(page, "10.0.0.3:11211") == wanted, "the renewed certificate")
 
 
 def without_init(page):
@@ -70,16 +105,20 @@ def replace_a_node(page):
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
 runner.require("command -v stunnel && redis-cli --version", "stunnel or redis-cli")
 with runner.page("doc/security.md", "doc/users.md", "doc/recovery.md#Replace a failed node") as opened:
+    for tasks in password_and_tls, server_users:
+        with runner.one_server(opened) as server:
+            tasks(server)
     runner.init_cluster(opened, "cache")
     opened.run("Set up a secure cluster", 3)
     opened.cannot_run("Trust the CA in applications", "t/ringctl/init_trust.py runs the lines of each language that is installed")
     opened.shell("ringctl hotkeys; ringctl bigkeys; ssh 10.0.0.1 ringctl -F /etc/ringcache/ringctl.conf backup secure.rcb")
     change_passwords(opened)
-    opened.run("Log in", 0, 1)
+    opened.python("import ssl\n" + opened.text("Log in").replace(
+        '("127.0.0.1", 11211)', f'("10.0.0.1", 11211), tls_context=ssl.create_default_context(cafile="{APP}/ca.pem")'))
     opened.run("Stay logged in after a reconnect")
     refusals(opened)
     through_stunnel(opened)
     change_certificates(opened)
-    opened.run("Use the ACL commands")
+    opened.run("Use the ACL commands", 1)
     without_init(opened)
     replace_a_node(opened)
