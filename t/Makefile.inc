@@ -165,7 +165,9 @@ only = TESTS='$(1)' check_PROGRAMS='$(filter $(1),$(check_PROGRAMS)) $(filter-ou
 # Of the programs only those that run are built.
 THREADS_STEP = $(filter-out $(FAULT_TESTS),$(THREAD_TESTS))
 THREADS_REST = $(filter-out %_by_page $(filter %.py,$(PLAIN_INSTEAD)) t/memory/%,$(THREADS_STEP))
-threads = TESTS='$(1)' check_PROGRAMS='$(filter-out %.py,$(1)) $(if $(filter t/bench/sharing.py,$(1)),bench/cores/simulated)'
+# This program implements the hooks of GCC's ThreadSanitizer. With Clang, t/bench/sharing.py reports a skip.
+SIMULATED_CORES = $(if $(findstring clang,$(CC)),,bench/cores/simulated)
+threads = TESTS='$(1)' check_PROGRAMS='$(filter-out %.py,$(1)) $(if $(filter t/bench/sharing.py,$(1)),$(SIMULATED_CORES))'
 check-threads:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call threads,$(THREADS_STEP))
 check-threads-rest:

@@ -157,7 +157,7 @@ growing_order(void *arg)
 	lock_assert_below(LOCK_CLUSTER);
 }
 
-static void
+static NO_LOCK_ANALYSIS void
 wrong_order(void *arg)
 {
 	(void)arg;
@@ -167,7 +167,7 @@ wrong_order(void *arg)
 }
 
 /* A lock that is held after releases in another order still counts. */
-static void
+static NO_LOCK_ANALYSIS void
 wrong_order_after_releases(void *arg)
 {
 	(void)arg;
@@ -180,7 +180,7 @@ wrong_order_after_releases(void *arg)
 	lock_take(&low);
 }
 
-static void
+static NO_LOCK_ANALYSIS void
 same_rank_twice(void *arg)
 {
 	struct lock other;
@@ -192,7 +192,7 @@ same_rank_twice(void *arg)
 	lock_take(&other);
 }
 
-static void
+static NO_LOCK_ANALYSIS void
 wrong_order_by_try(void *arg)
 {
 	(void)arg;
@@ -201,7 +201,7 @@ wrong_order_by_try(void *arg)
 	(void)lock_try(&low);
 }
 
-static void
+static NO_LOCK_ANALYSIS void
 wrong_order_by_a_try_in_vain(void *arg)
 {
 	(void)arg;
@@ -211,7 +211,7 @@ wrong_order_by_a_try_in_vain(void *arg)
 	(void)lock_try(&low);
 }
 
-static void
+static NO_LOCK_ANALYSIS void
 itself_twice(void *arg)
 {
 	(void)arg;
@@ -221,7 +221,7 @@ itself_twice(void *arg)
 }
 
 /* A lock of the same rank is held, but not this one. */
-static void
+static NO_LOCK_ANALYSIS void
 release_the_twin(void *arg)
 {
 	struct lock twin;
@@ -234,7 +234,7 @@ release_the_twin(void *arg)
 }
 
 /* Another lock of its rank is held. */
-static void
+static NO_LOCK_ANALYSIS void
 assert_what_is_not_held(void *arg)
 {
 	struct lock twin;
@@ -247,7 +247,7 @@ assert_what_is_not_held(void *arg)
 }
 
 /* A lock of that very rank counts, as does one above it. */
-static void
+static NO_LOCK_ANALYSIS void
 assert_below_what_is_held(void *arg)
 {
 	(void)arg;
