@@ -106,9 +106,11 @@ class Acl(WithFiles):
         with self.redis("") as port, self.serve("") as server, Resp(port) as theirs, Resp(server.port) as ours:
             common = set(theirs.call("COMMAND", "LIST")) & set(ours.call("COMMAND", "LIST"))
             self.assertGreater(len(common), 250)
+            is_8 = b"redis_version:8." in theirs.call("INFO", "server")
             for category in ours.call("ACL", "CAT"):
                 with self.subTest(category=category):
-                    self.assertEqual(*(set(c.call("ACL", "CAT", category)) & common for c in (ours, theirs)))
+                    added = {b"wait", b"waitaof"} if is_8 and category == b"blocking" else set()
+                    self.assertEqual(set(ours.call("ACL", "CAT", category)) & common | added, set(theirs.call("ACL", "CAT", category)) & common)
             rules = " ".join("-" + name.decode() for name in theirs.call("COMMAND", "LIST"))
         status, said = run("--redis-conf=" + self.conf(f"user a {rules}\n"), "--check-config")
         self.assertEqual(status, 0, said)

@@ -93,6 +93,8 @@ class Matrix(WithFiles):
     def test_matrix(self):
         with self.redis(ACL, REFERENCE) as port, Resp(port) as c:
             lines = commands(set(c.call("COMMAND", "LIST")))
+            if "valkey" not in REFERENCE:  # Redis 8 requires %W~ for HGETEX without options too
+                lines = [words for words in lines if (words[0], *words[2:3]) != (b"HGETEX", b"FIELDS")]
             expected = {name: dict(zip(lines, (verdict(str(reply)) for reply in c.pipeline([("ACL", "DRYRUN", name, *model(words)) for words in lines]))))
                         for name in USERS}
         self.assertGreater(len(lines), 1000)

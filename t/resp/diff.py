@@ -40,6 +40,7 @@ class Reference(testlib.Server):
         self.port = port
         version = testlib.run("--version", program=program)[1]
         self.is_valkey, self.is_7_2, self.is_8 = "Valkey" in version, "v=7.2." in version, "Redis server v=8." in version
+        self.has_our_progress = self.is_8 and "v=8.0." not in version  # see changes_counts
         self.wait_output("Ready to accept")
 
     def command(self):
@@ -98,9 +99,9 @@ class Run:
     def __init__(self, reference, ports, exact_times):
         self.pairs = [(Client(reference.port), Client(port)) for port, _ in zip(itertools.cycle(ports), range(CLIENTS + 1))]
         self.ports = ports
-        self.is_8 = reference.is_8
+        self.has_our_progress = reference.has_our_progress
         self.queued = [[] for _ in self.pairs]
-        self.context = Context(reference.is_valkey, exact_times)
+        self.context = Context(reference, exact_times)
         self.began = time.monotonic()
 
     def close(self):
@@ -132,7 +133,7 @@ class Run:
 
     def compare(self, number, command, theirs, ours):
         self.context.elapsed = time.monotonic() - self.began
-        if not self.is_8 and changes_counts(command):
+        if not self.has_our_progress and changes_counts(command):
             self.context.ignored = PROGRESS_FIELDS
         queued, name = self.queued[number], command[0].upper()
         if name == b"EXEC" and theirs[0] == ours[0] == b"*" and theirs[1] and len(theirs[1]) == len(ours[1] or ()):

@@ -63,7 +63,7 @@ class Round(Functions, HllAndGeo, Sorting, Structures):
 
     def __init__(self, chance, families, reference, is_cluster):
         self.chance = chance
-        self.is_valkey, self.is_7_2 = reference.is_valkey, reference.is_7_2
+        self.is_valkey, self.is_7_2, self.is_8 = reference.is_valkey, reference.is_7_2, reference.is_8
         self.keys = [b"k%d" % n for n in range(1, 5)] + chance.sample(KEYS, 3)
         self.databases = [0, chance.choice([1, 15])]
         self.families = [name for name in families if name in ("strings", "keys") or chance.random() < 0.5]

@@ -100,11 +100,25 @@ def same_distances(command, theirs, ours, context):
     return command[1:2] == (DISTANCES,) and are_close(theirs, ours)
 
 
+def has_same_coordinates(theirs, ours):
+    """Redis 8 prints the shortest form of a coordinate. Redis 7 prints the same number with 17 decimals."""
+    if isinstance(theirs[1], tuple) and isinstance(ours[1], tuple):
+        return theirs[0] == ours[0] and len(theirs[1]) == len(ours[1]) and all(map(has_same_coordinates, theirs[1], ours[1]))
+    try:
+        return theirs == ours or ours == (theirs[0], (b"%.17f" % float(theirs[1])).rstrip(b"0").rstrip(b"."))
+    except (TypeError, ValueError):
+        return False
+
+
+def same_positions(command, theirs, ours, context):
+    return context.is_8 and has_same_coordinates(theirs, ours)
+
+
 def same_search(command, theirs, ours, context):
     """Valkey 9 has its own words for a missing member, and for the shapes, because it has polygons."""
-    return context.is_valkey and theirs[0] == ours[0] == b"-" and any(
+    return same_positions(command, theirs, ours, context) or context.is_valkey and theirs[0] == ours[0] == b"-" and any(
         a in theirs[1] and b in ours[1] for a, b in [(b"does not exist", b"could not decode"), (b"exactly one", b"exactly one")])
 
 
-HLL_GEO_RULES = {b"GET": same_hll, b"ZRANGE": same_distances,
+HLL_GEO_RULES = {b"GET": same_hll, b"ZRANGE": same_distances, **dict.fromkeys([b"GEOPOS", b"GEORADIUS", b"GEORADIUS_RO"], same_positions),
                  **dict.fromkeys([b"GEOSEARCH", b"GEOSEARCHSTORE", b"GEORADIUSBYMEMBER", b"GEORADIUSBYMEMBER_RO"], same_search)}

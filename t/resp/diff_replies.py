@@ -26,7 +26,7 @@ PROGRESS_FIELDS = {b"entries-read", b"lag"}
 
 
 def changes_counts(command):
-    """Whether COMMAND removes messages or sets a stream's counts. After that, only Redis 8 has our PROGRESS_FIELDS."""
+    """Whether COMMAND removes messages or sets a stream's counts. After that, only Redis after 8.0 has our PROGRESS_FIELDS."""
     words = {word.upper() for word in command}
     return bool(words & {b"XDEL", b"XTRIM", b"XSETID", b"ENTRIESREAD"} or b"XADD" in words and words & {b"MAXLEN", b"MINID"})
 
@@ -34,8 +34,8 @@ def changes_counts(command):
 class Context:
     """What a comparison needs beside the replies."""
 
-    def __init__(self, is_valkey, exact_times):
-        self.is_valkey = is_valkey
+    def __init__(self, reference, exact_times):
+        self.is_valkey, self.is_8 = reference.is_valkey, reference.is_8
         self.exact_times = exact_times  # Unix milliseconds that must come back unchanged
         self.elapsed = 0.0              # seconds since the first expiry can have been set
         self.ignored = set()            # further fields of XINFO

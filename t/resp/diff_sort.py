@@ -6,7 +6,7 @@ Redis leaves two orders open: that of a set with BY nosort, and that of equal te
 from diff_structures import UNDECLARING
 
 NUMBERS = [0, 1, 2, 3, 10, -7, b"1.5", b"01", b"1.0", b"-0", b"1e2", b"inf", b"-inf"]
-LENIENT_NUMBERS = [b"", b" 4", b"0x10"]  # Valkey 9 refuses these
+LENIENT_NUMBERS = [b"", b" 4", b"0x10"]  # Valkey 9 and Redis 8 refuse these
 WORDS = [b"a", b"b", b"ab", b"abcdefgh", b"abcdefgha", b"abcdefghb", b"nan", b"z" * 300]
 GETS = [b"#", b"#", b"weight:*", b"name:*", b"object:*->weight", b"object:*->none", b"object:*", b"weight:*->weight", b"object:*->", b"store", b"*"]
 SORTED, STORED = b"sorted", b"stored"
@@ -17,7 +17,7 @@ class Sorting:
 
     def sort_episode(self):
         kind = self.one(["RPUSH", "SADD", "ZADD"])
-        pool = self.one([NUMBERS, NUMBERS + ([] if self.is_valkey else LENIENT_NUMBERS), NUMBERS + WORDS, list(range(600))])
+        pool = self.one([NUMBERS, NUMBERS + ([] if self.is_valkey or self.is_8 else LENIENT_NUMBERS), NUMBERS + WORDS, list(range(600))])
         elements = self.chance.choices(pool, k=self.one([1, 5, 12, len(pool)]))
         scored = [word for element in elements for word in ((self.chance.randrange(5), element) if kind == "ZADD" else (element,))]
         names = self.chance.sample(range(10**6), len(pool))

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Random stream commands get the same replies as from Redis 7.0, Redis 8.12 or Valkey 7.2, on one node and through a cluster.
+"""Random stream commands get the same replies as from Redis 7.0, 8.0 or 8.12, or Valkey 7.2, on one node and through a cluster.
 
     stream_diff.py --rounds 500 [--only standalone|cluster] [--reference PROGRAM]
 """
@@ -46,7 +46,7 @@ NONSENSE = ["", "x", "-", "+", "(", "(-", "(0-0", "(%d-%d" % (TOP, TOP), "1-", "
 UNCOMPARED = {b"radix-tree-keys", b"radix-tree-nodes", b"seen-time", b"idle",
               b"idmp-duration", b"idmp-maxsize", b"pids-tracked", b"iids-tracked", b"iids-added", b"iids-duplicates", b"nacked-count"}
 NEW_IN_7_2 = {b"active-time", b"inactive"}
-INTACT = b"c"  # Before Redis 8, the progress of groups is compared for this key only, which gets no command that changes_counts.
+INTACT = b"c"  # Up to Redis 8.0, the progress of groups is compared for this key only, which gets no command that changes_counts.
 
 
 class Commands:
@@ -123,7 +123,7 @@ def check_dumps(theirs, ours, key, ignored):
 def play(ports, reference, arguments):
     theirs, ours = Client(reference.port), [Client(port) for port in ports]
     is_old = b"redis_version:7.0." in theirs.call(b"INFO", b"server")[1]
-    progress = set() if reference.is_8 else PROGRESS_FIELDS
+    progress = set() if reference.has_our_progress else PROGRESS_FIELDS
     for number in range(arguments.rounds):
         for client in (theirs, *ours):
             for words in ((b"HELLO", b"%d" % (2 + number % 2)), (b"FLUSHALL",), (b"SET", b"string", b"v")):
