@@ -223,7 +223,7 @@ def page(*paths, count=DESK):
 
 @contextlib.contextmanager
 def one_server(opened, options="", port=11211):
-    """A copy of the page whose blocks run beside the package's server on machine 1, with no TLS, users or remembered connection.
+    """A copy of the page whose blocks run on machine 1, where the package's server has no TLS, users or remembered connection.
 
     Afterwards the machine is fresh, so a cluster can follow.
     """
