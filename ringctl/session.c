@@ -101,8 +101,12 @@ explain_long_work(struct session *s, int error)
 static const char *
 explain_single_request(struct session *s, int error)
 {
+	/* A server that leaves a part of the request unread, as OpenSSL 3.5 does with plain text,
+	 * resets the connection. */
+	const bool is_closed = error == 0 || error == ECONNRESET;
+
 	return secure_failure(
-	    &s->channel, error == 0 && s->awaits_reply ? client_silent : client_no_reply);
+	    &s->channel, is_closed && s->awaits_reply ? client_silent : client_no_reply);
 }
 
 static const struct session_kind long_work = {REPLY_LINE_MAX, UINT64_MAX, explain_long_work};

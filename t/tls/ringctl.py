@@ -2,10 +2,12 @@
 
 import json
 import os
+import socketserver
 import stat
 import subprocess
 import sys
 import tempfile
+import threading
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
@@ -27,7 +29,8 @@ class Making(unittest.TestCase):
     def openssl(self, name):
         file = os.path.join(self.path, name + ".pem")
         subprocess.run(["openssl", "verify", "-x509_strict", "-CAfile", os.path.join(self.path, "ca.pem"), file], check=True, capture_output=True)
-        return subprocess.run(["openssl", "x509", "-noout", "-text", "-in", file], check=True, capture_output=True).stdout.decode()
+        return subprocess.run(["openssl", "x509", "-noout", "-text", "-nameopt", "oneline", "-in", file],
+                              check=True, capture_output=True).stdout.decode()
 
     def test_nodes_and_clients(self):
         status, said = ringctl("certs", self.path, "n1=10.0.0.1,cache.example.org", "::1", "client:alice")
@@ -133,6 +136,20 @@ class Speaking(unittest.TestCase):
         refused(3, "rejected the --cert certificate", 1, ca, *foreign)
         refused(2, "No such file", 0, "--ca=/nowhere")
         refused(2, "key values mismatch", 0, ca, "--cert=" + self.own.file("client.pem"), "--key=" + self.own.file("n1.key"))
+
+    def test_a_reset_in_reply_to_plain_text(self):
+        """A server with OpenSSL 3.5 reads only the header of a record, so it resets the connection."""
+        class Resetting(socketserver.BaseRequestHandler):
+            def handle(self):
+                self.request.recv(5)
+                self.request.close()
+
+        with socketserver.TCPServer(("127.0.0.1", 0), Resetting) as server:
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+            results = [ringctl("-s", "127.0.0.1:%d" % server.server_address[1], *words) for words in (["get", "greeting"], ["status"])]
+            server.shutdown()
+        for status, said in results:
+            self.assertEqual((status, "add --tls" in said), (3, True), said)
 
     def test_another_name(self):
         self.own.make_alone("far", "IP:10.0.0.1,DNS:localhost")
