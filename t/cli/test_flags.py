@@ -206,7 +206,7 @@ class Flags(unittest.TestCase):
         self.assertGreater(len(names), 80)
         for name in names:
             with self.subTest(name=name):
-                if not name.startswith("ext_"):
+                if not name.startswith(("ext_", "proxy_")):  # doc/migration.md: there is no proxy
                     self.assertTrue(re.search(rf"(?<![a-z_]){name}(?![a-z])", ours))
 
     @unittest.skipUnless(MEMCACHED, "no memcached to compare with")

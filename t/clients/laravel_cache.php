@@ -4,6 +4,7 @@ require __DIR__ . '/redis_check.php';
 
 use Illuminate\Cache\RedisStore;
 use Illuminate\Cache\Repository;
+use Illuminate\Redis\Connections\PhpRedisConnection;
 use Illuminate\Redis\RedisManager;
 
 foreach (['Cache', 'Redis'] as $component) {
@@ -12,7 +13,25 @@ foreach (['Cache', 'Redis'] as $component) {
     }
 }
 
-$nodes = array_map(fn ($port) => new RedisManager(null, 'phpredis', [
+// Laravel 10 begins a scan with the cursor '0', which phpredis 6.1 takes for the end: it sends no ZSCAN to any server.
+class ScanningConnection extends PhpRedisConnection
+{
+    public function zscan($key, $cursor, $options = [])
+    {
+        return parent::zscan($key, $cursor === '0' ? null : $cursor, $options);
+    }
+}
+
+class Manager extends RedisManager
+{
+    public function resolve($name = null)
+    {
+        $connection = parent::resolve($name);
+        return version_compare(phpversion('redis'), '6.1', '<') ? $connection : new ScanningConnection($connection->client());
+    }
+}
+
+$nodes = array_map(fn ($port) => new Manager(null, 'phpredis', [
     'default' => ['host' => '127.0.0.1', 'port' => $port, 'database' => 5],
 ]), $ports);
 [$one, $other] = array_map(fn ($node) => new Repository(new RedisStore($node, 'app')), $nodes);

@@ -26,7 +26,9 @@ def basics(c):
     c.set("n", 10)
     check(c.incr("n", 5) == 15 and c.decr("n", 20) == 0 and c.incr("missing") is None, "incr, decr")
     check(c.touch("k", 100) and not c.touch("missing", 1), "touch")
-    check(c.delete("k") and c.delete("k"), "delete, which this client takes for done as well where there is none")
+    check(c.delete("k"), "delete")
+    # Debian 12's release reports NOT_FOUND as success.
+    check(bool(c.delete("k")) == (memcache.__version__ < "1.60"), "delete of a missing key")
     for value in (1, 1 << 40, 1.5, None, True, ["a", {"b": 2}], b"bytes"):
         c.set("typed", value)
         check(c.get("typed") == value, "the type of %r, kept in the flags" % (value,))

@@ -35,8 +35,11 @@ def renamed(value, old, new):
 class Tagged(redis.Connection):
     """RQ does not support Redis Cluster. A hash tag puts its keys into one slot."""
 
-    def pack_command(self, *args):
-        return super().pack_command(*renamed(args, b"rq:", b"{rq}:"))
+    def send_command(self, *args, **options):
+        super().send_command(*renamed(args, b"rq:", b"{rq}:"), **options)
+
+    def pack_commands(self, commands):
+        return super().pack_commands(renamed(commands, b"rq:", b"{rq}:"))
 
     def read_response(self, *args, **options):
         return renamed(super().read_response(*args, **options), b"{rq}:", b"rq:")

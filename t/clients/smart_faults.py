@@ -165,7 +165,7 @@ def in_the_minority(nodes, victim):
         try:
             nodes.client(victim, CLUSTER).execute_command(*command)
         except redis.ResponseError as error:
-            return str(error).startswith("CLUSTERDOWN")
+            return isinstance(error, redis.exceptions.ClusterDownError) or str(error).startswith("CLUSTERDOWN")
         except redis.ConnectionError:
             pass  # a node drops unsent replies with their connections when its lease ends
         return False

@@ -11,13 +11,21 @@ function new_cluster_client(array $ports, ?array $login): RedisCluster
     return $login ? new RedisCluster(null, $seeds, 0, 0, false, $login, ['verify_peer' => true]) : new RedisCluster(null, $seeds);
 }
 
+function new_sentinel(string $host, int $port, ?array $login): RedisSentinel
+{
+    if (version_compare(phpversion('redis'), '6', '<')) {
+        return new RedisSentinel($host, $port, 0, null, 0, 0, ...($login ? [$login] : []));
+    }
+    return new RedisSentinel(['host' => $host, 'port' => $port] + ($login ? ['auth' => $login] : []));
+}
+
 // phpredis leaves it to the application to ask the sentinels, at the start and after an error.
 function new_master_client(array $ports, ?array $login): Redis
 {
     $scheme = $login ? 'tls://' : '';
     foreach ($ports as $port) {
         try {
-            $sentinel = new RedisSentinel("{$scheme}127.0.0.1", (int)$port, 0, null, 0, 0, ...($login ? [$login] : []));
+            $sentinel = new_sentinel("{$scheme}127.0.0.1", (int)$port, $login);
             $master = $sentinel->getMasterAddrByName('mymaster');
         } catch (RedisException) {
             continue;

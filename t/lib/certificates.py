@@ -15,7 +15,9 @@ from testlib import PATIENCE, Connection, Server, ringctl_path, run
 KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
 BOTH_USES = "extendedKeyUsage=serverAuth,clientAuth"
 LOOPBACK = "subjectAltName=IP:127.0.0.1,DNS:localhost"
-IS_CA = "basicConstraints=critical,CA:TRUE"
+# Since 3.13, Python rejects a CA without this extension.
+CA_USES = "keyUsage=critical,digitalSignature,keyCertSign,cRLSign"
+IS_CA = "basicConstraints=critical,CA:TRUE\n" + CA_USES
 DAY = 86400
 # The first message on the peer port: see cluster/handshake.h.
 PEER_GREETING = b"ringpeer".ljust(48, b"\0")
@@ -59,7 +61,7 @@ class Certificates:
     def make_alone(self, name, hosts="IP:127.0.0.1,DNS:localhost"):
         """A certificate for HOSTS that no authority has signed."""
         self.openssl("req", "-x509", *KEY, "-keyout", self.file(name + ".key"), "-out", self.file(name + ".pem"), "-subj", "/CN=" + name,
-                     "-addext", "subjectAltName=" + hosts)
+                     "-addext", "subjectAltName=" + hosts, "-addext", CA_USES)
         os.chmod(self.file(name + ".key"), 0o644)
 
     def make_nameless(self, name):
@@ -71,11 +73,7 @@ class Certificates:
 
     def make_expired(self, name):
         """A certificate of the authority that has ended a day ago."""
-        request = self.file(name + ".request")
-        self.openssl("req", "-new", *KEY, "-keyout", self.file(name + ".key"), "-out", request, "-subj", "/CN=" + name)
-        self.openssl("x509", "-req", "-in", request, "-CA", self.file("ca.pem"), "-CAkey", self.file("ca.key"), "-days", "-1",
-                     "-out", self.file(name + ".pem"))
-        os.chmod(self.file(name + ".key"), 0o644)
+        self.issue(name, start=-2 * DAY, end=-DAY)
 
     def issue(self, name, *extensions, user=None, ca="ca", start=-DAY, end=DAY):
         """Signs a certificate for USER with CA, valid from START to END seconds from now. Returns its expiry time."""

@@ -2,6 +2,7 @@
 
 Commands that the server lacks are left out, so one list serves every release."""
 
+import re
 import time
 
 from resp import Error, Resp
@@ -37,6 +38,9 @@ class Writer:
         self.client, self.random, self.keys, self.databases = client, random, keys, databases
         self.last_id = self.first_key = 0
         self.writes = [write for write in WRITES if client.call("COMMAND", "INFO", write.split()[0]) != [None]]
+        # These releases replicate HINCRBYFLOAT as HSET, which drops the field's expiry on their own replicas too.
+        if re.search(rb"redis_version:8\.0\.[0-3]\s", client.call("INFO", "server")):
+            self.writes = [write for write in self.writes if not write.startswith("HINCRBYFLOAT")]
 
     def fill(self, template):
         random, kind = self.random, self.random.choice(KEYS)
