@@ -30,9 +30,11 @@
 #define CLAIM_SECONDS 5u
 #define RELEASE_SLICE 4u /* pages released per call */
 
-/* khugepaged gives memory back to a released page that shares a huge page with one in use. So the
- * pages are released anew after this many seconds. MADV_NOHUGEPAGE would take a mapping per page. */
-#define RELEASE_AGAIN 5u
+/* khugepaged gives memory back to a released page that shares a huge page with one in use, by
+ * default up to 8 MiB at a time. Forbidding that huge page takes a mapping, and a process has only
+ * 65,530. So only the arena's first bytes are guarded, and all pages are released anew regularly. */
+#define GUARDED_BYTES ((size_t)8 << 30)
+#define RELEASE_AGAIN 5u /* seconds */
 
 /* The initial table is not counted: an operator who enlarges it has planned for its memory. */
 static size_t
@@ -136,6 +138,27 @@ update_charge(struct store *st)
 	}
 	lock_release(&st->pages_lock);
 	return due;
+}
+
+void
+budget_mark_released(struct store *st, uint32_t page, bool is_released)
+{
+	const uint32_t per_huge = MAX(HUGE_PAGE >> st->page_shift, 1);
+	const uint32_t first = page - page % per_huge;
+	const size_t offset = (size_t)page << st->page_shift;
+
+	ASSERT(lock_is_held(&st->pages_lock));
+	if (st->pages[page].released == is_released)
+		return;
+	st->pages[page].released = is_released;
+	if (offset >= GUARDED_BYTES)
+		return;
+	for (uint32_t other = first; other < MIN(first + per_huge, st->pages_made); other++)
+		if (other != page && st->pages[other].released)
+			return;
+	/* A huge page across the limit stays forbidden; see reserve_end_at. */
+	if (is_released || first >= st->pages_limit || first + per_huge <= st->pages_limit)
+		reserve_allow_huge(&st->arena, offset, !is_released);
 }
 
 /* The freed buffers must be back with the system before items take their place. */

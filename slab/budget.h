@@ -15,4 +15,9 @@
  * Only store_maintenance calls it, with no lock held. */
 bool budget_maintenance(struct store *st);
 
+/* Call this before a free page is released, and when it is taken. Keeps the kernel from refilling a
+ * released page as part of a huge page. */
+void budget_mark_released(struct store *st, uint32_t page, bool is_released)
+    REQUIRES(st->pages_lock);
+
 #endif

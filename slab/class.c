@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "slab/budget.h"
 #include "slab/class.h"
 #include "slab/compact.h"
 #include "slab/maintenance.h"
@@ -293,6 +294,7 @@ page_pool_take(struct store *st, unsigned slot, enum page_reserve reserve)
 		store_relaxed(&st->page_takes, st->page_takes + 1);
 		st->pages[page].payer = (uint8_t)slot;
 		quota_charge(st, slot, 1);
+		budget_mark_released(st, page, false);
 	} else if (!slot_is_capped(&st->slots[slot])) {
 		store_relaxed(&st->limit_kept, true);
 	}
@@ -368,6 +370,8 @@ page_pool_trim(struct store *st, bool any)
 	page = page_pool_surplus(st);
 	if (page == NONE && any && st->free_pages > st->free_released)
 		page = page_pool_next(st);
+	if (page != NONE)
+		budget_mark_released(st, page, true);
 	lock_release(&st->pages_lock);
 	if (page == NONE)
 		return false;

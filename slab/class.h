@@ -35,6 +35,7 @@ struct page {
 	bool roomy;    /* the class lists it among its pages with room */
 	uint8_t payer; /* PAGES: the slot that it is charged to, unless it is free */
 	uint8_t slack; /* atomic; see compact.h */
+	bool released; /* PAGES: it is free, and its memory went back to the system */
 };
 
 /* A doubly linked list of references: the newest item is at HEAD, the oldest at TAIL. */

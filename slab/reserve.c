@@ -10,7 +10,6 @@
 #include "base/atomics.h"
 #include "slab/reserve.h"
 
-#define HUGE_PAGE    (2u << 20)
 #define THRIFTY_STEP (64u << 10)
 
 static size_t
@@ -126,6 +125,14 @@ reserve_end_at(const struct reserve *r, size_t bytes)
 {
 	if (bytes % HUGE_PAGE != 0 && bytes < r->size)
 		(void)madvise(r->base + bytes / HUGE_PAGE * HUGE_PAGE, HUGE_PAGE, MADV_NOHUGEPAGE);
+}
+
+void
+reserve_allow_huge(const struct reserve *r, size_t offset, bool is_allowed)
+{
+	ASSERT(offset < r->size);
+	(void)madvise(r->base + offset / HUGE_PAGE * HUGE_PAGE, HUGE_PAGE,
+	    is_allowed ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
 }
 
 void

@@ -10,6 +10,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#define HUGE_PAGE (2u << 20)
+
 struct reserve {
 	char *base;       /* aligned to 2 MiB */
 	size_t size;      /* bytes of addresses */
@@ -62,6 +64,9 @@ void reserve_sparse(const struct reserve *r);
 
 /* The range will hardly be used beyond its first BYTES, so no huge page may lie across that point. */
 void reserve_end_at(const struct reserve *r, size_t bytes);
+
+/* Allows or forbids a huge page for the HUGE_PAGE bytes around OFFSET. */
+void reserve_allow_huge(const struct reserve *r, size_t offset, bool is_allowed);
 
 /* Faults in N committed bytes at OFFSET. */
 void reserve_touch(const struct reserve *r, size_t offset, size_t n);

@@ -1,6 +1,8 @@
 /* t/slab/test_move.c: pages change their class. No item is lost where none may be, pinned values
  * stay where they are, and memory above the limit goes back to the system.
  */
+#include <stdio.h>
+
 #include "slab/class.h"
 #include "slab/index.h"
 #include "slab/move.h"
@@ -453,6 +455,56 @@ charged_pages_are_released_again(void **state)
 	world_fini(&w);
 }
 
+/* Whether the mapping of PAGE has FLAG: "hg" asks for huge pages, and "nh" forbids them. */
+static bool
+page_has_flag(const struct store *st, uint32_t page, const char *flag)
+{
+	const uintptr_t address = (uintptr_t)st->arena.base + ((size_t)page << st->page_shift);
+	FILE *maps = fopen("/proc/self/smaps", "r");
+	bool is_inside = false, has_flag = false;
+	char line[512], *end;
+
+	assert_non_null(maps);
+	while (fgets(line, sizeof(line), maps) != NULL) {
+		const uintptr_t from = strtoul(line, &end, 16);
+
+		if (*end == '-')
+			is_inside = from <= address && address < strtoul(end + 1, NULL, 16);
+		else if (is_inside && strncmp(line, "VmFlags:", 8) == 0)
+			has_flag = strstr(line, flag) != NULL;
+	}
+	assert_int_equal(fclose(maps), 0);
+	return has_flag;
+}
+
+static void
+released_pages_keep_huge_pages_out_until_they_are_taken(void **state)
+{
+	uint32_t first, second;
+	struct world w;
+	bool has_huge_pages;
+
+	(void)state;
+	world_init(&w, 64u << 20, STORE_EVICT_S3FIFO);
+	has_huge_pages = page_has_flag(w.st, 0, " hg");
+	first = page_pool_take(w.st, 0, RESERVE_ALL);
+	second = page_pool_take(w.st, 0, RESERVE_ALL);
+	page_pool_release(w.st, first);
+	page_pool_release(w.st, second);
+	assert_false(page_has_flag(w.st, first, " nh"));
+
+	assert_true(page_pool_trim(w.st, true) && page_pool_trim(w.st, true));
+	assert_int_equal(page_has_flag(w.st, first, " nh"), has_huge_pages);
+	first = page_pool_take(w.st, 0, RESERVE_ALL);
+	assert_int_equal(page_has_flag(w.st, first, " nh"), has_huge_pages);
+	second = page_pool_take(w.st, 0, RESERVE_ALL);
+	assert_int_equal(page_has_flag(w.st, first, " hg"), has_huge_pages);
+
+	page_pool_release(w.st, first);
+	page_pool_release(w.st, second);
+	world_fini(&w);
+}
+
 int
 main(void)
 {
@@ -467,6 +519,7 @@ main(void)
 	    cmocka_unit_test(the_limit_goes_down_and_up),
 	    cmocka_unit_test(what_cannot_be_given_back_is_left),
 	    cmocka_unit_test(charged_pages_are_released_again),
+	    cmocka_unit_test(released_pages_keep_huge_pages_out_until_they_are_taken),
 	};
 
 	return cmocka_run_group_tests(tests, model_join, model_leave);
