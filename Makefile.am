@@ -145,9 +145,11 @@ EXTRA_DIST += \
 	.dockerignore \
 	.eslintrc.json \
 	.flake8 \
+	.github/workflows/release.yml \
 	.github/workflows/test.yml \
 	CONTRIBUTING.md \
 	Containerfile \
+	SECURITY.md \
 	debian/changelog \
 	debian/control \
 	debian/copyright \
@@ -165,6 +167,10 @@ EXTRA_DIST += \
 	script/lib.sh \
 	script/long.sh \
 	script/quick_build.mk \
+	script/release \
+	script/release.d/build_package \
+	script/release.d/components.py \
+	script/release.d/with_podman \
 	script/rotation.py \
 	script/run_tests.py \
 	script/server \

@@ -39,6 +39,8 @@ CLEANFILES += contrib/ringcached.conf $(GENERATED_UNITS)
 EXTRA_DIST += \
 	contrib/container/docker-entrypoint.sh \
 	contrib/completions/ringctl \
+	contrib/compose/one-server.yaml \
+	contrib/compose/three-nodes.yaml \
 	contrib/grafana/README.md \
 	contrib/helm \
 	contrib/install-config \

@@ -72,7 +72,7 @@ unpack_tarball() {
 	local tracked file status=0
 
 	rm -f build/dist/*.tar.xz
-	configure_tree build/dist --disable-dependency-tracking && XZ_OPT=-0 make -sC build/dist dist-xz || return
+	configure_tree build/dist --disable-dependency-tracking && XZ_OPT=${XZ_OPT:--0} make -sC build/dist dist-xz || return
 	mkdir -p "$1" && tar -xf build/dist/*.tar.xz -C "$1" --strip-components=1 || return
 	[ -e .git ] || return 0
 	tracked=$(git ls-files -- ':!.git*') || return

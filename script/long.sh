@@ -3,7 +3,7 @@
 
 # A part that takes more than 20 minutes on two slow cores is divided into this many shards: PART.1,
 # PART.2 and so on. Each shard runs every Nth test, and has its own turn in the rotation.
-declare -A shards=([durable_simulations]=3 [fresh_debian]=8 [full_address]=2 [full_plain]=2 [sanitized]=5 [simulations]=3)
+declare -A shards=([durable_simulations]=3 [fresh_debian]=8 [full_address]=2 [full_plain]=2 [release]=3 [sanitized]=5 [simulations]=3)
 [ -n "${CASES:-}" ] || shards[kubernetes]=3
 
 # shards_of PART...: prints the shards of each divided part, and the names of the other parts.
@@ -138,6 +138,13 @@ part_fresh_debian() {
 		TEST_JOBS=1 TEST_LIMIT=${TEST_LIMIT:-5400} run_scripts long-fresh-debian "${runs[@]}"
 }
 
+part_release() {
+	local of_shard=('' 'tarball containerfile' debian12 'debian13 images chart') words
+
+	read -ra words <<<"${of_shard[${shard%/*}]}"
+	run "release.${shard%/*}" "$step_limit" script/release "${words[@]}"
+}
+
 # If the machine lacks something, the test reports that without a build. A shard divides the cases of this one test.
 part_kubernetes() {
 	local -x CASES_SHARD=$shard
@@ -158,7 +165,7 @@ long_test() {
 		run packages "$step_limit" script/bootstrap long || return
 	fi
 	case $path in
-	t/package/* | t/long/arm64.py) TEST_LIMIT=${TEST_LIMIT:-5400} run_scripts "long-$1" "$path" ;;
+	t/long/arm64.py) TEST_LIMIT=${TEST_LIMIT:-5400} run_scripts "long-$1" "$path" ;;
 	*) build_plain && TIME_BOUNDS=on tests "long-$1" build/plain check-long LONG_ONLY="$path" ;;
 	esac
 }

@@ -37,7 +37,7 @@ def check(name, text, folder, installed=None):
                 house.find(name, number, f"{at} has no heading #{anchor}")
 
 
-for path in [*house.files(house.ALL, {".md"}), Path("README.md"), Path("CONTRIBUTING.md")]:
+for path in [*house.files(house.ALL, {".md"}), Path("README.md"), Path("CONTRIBUTING.md"), Path("SECURITY.md")]:
     if (house.root / path).exists():
         check(str(path), (house.root / path).read_text(encoding="utf-8"), house.root)
 

@@ -30,6 +30,4 @@ LONG_SCRIPT_TESTS = \
 	t/clients/job_queues.py \
 	t/clients/queue_failover.py \
 	t/clients/smart_libraries.py \
-	t/kubernetes/kubernetes.py \
-	t/package/container.py \
-	t/package/debian_package.py
+	t/kubernetes/kubernetes.py

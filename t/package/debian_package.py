@@ -1,4 +1,4 @@
-"""t/package/debian_package.py: the package for Debian: lintian finds nothing, the unit starts, and the items outlive a restart and an upgrade."""
+"""t/package/debian_package.py SUITE PACKAGE: in a clean Debian, the unit starts and serves real clients, and the items outlive a restart and an upgrade."""
 
 import os
 import re
@@ -11,28 +11,12 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import debian  # noqa: E402
+import real_clients  # noqa: E402
 import testlib  # noqa: E402
 
-debian.need("dpkg-buildpackage", "dh", "lintian", "mmdebstrap", "nsenter", "saslpasswd2")
+debian.need("mmdebstrap", "nsenter", "saslpasswd2")
 
 PORT, = testlib.free_ports(1)
-
-
-def build(at):
-    """Builds the package from a copy of the source; returns the path of the .deb."""
-    tree = at + "/ringcache"
-    debian.copy_source(os.path.abspath(os.environ.get("srcdir", ".")), tree)
-    jobs = "-j%d" % len(os.sched_getaffinity(0))
-    with open(at + "/build.log", "wb") as log:
-        result = subprocess.run(["dpkg-buildpackage", "-b", "-us", "-uc", jobs], cwd=tree, stdout=log, stderr=subprocess.STDOUT, check=False)
-    if result.returncode != 0:
-        sys.exit(open(at + "/build.log").read()[-4000:])
-    changes, = [name for name in os.listdir(at) if name.endswith(".changes")]
-    found = subprocess.run(["lintian", "--allow-root", "--fail-on", "error,warning", at + "/" + changes],
-                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
-    assert found.returncode == 0, found.stdout
-    package, = [name for name in os.listdir(at) if re.match(r"ringcached_.*\.deb$", name)]
-    return at + "/" + package
 
 
 def ask(line):
@@ -45,13 +29,12 @@ def ask(line):
         return b""
 
 
-def main():
+def main(suite, package):
     with debian.folder() as at:
-        package = build(at)
         needs = subprocess.run(["dpkg-deb", "-f", package, "Depends"], stdout=subprocess.PIPE, text=True, check=True).stdout
         names = [re.match(r"\s*([^\s(|]+)", need).group(1) for need in needs.split(",")]
         root = at + "/root"
-        debian.make_root(root, ["systemd", "init-system-helpers", *names])
+        debian.make_root(root, ["systemd", "init-system-helpers", *names], suite)
         system = debian.System(root, ["/lib/systemd/systemd", "--system"])
         try:
             debian.wait_for(lambda: system.run("systemctl", "is-system-running", check=False).strip() in ("running", "degraded"), "systemd")
@@ -79,6 +62,7 @@ def story(system):
     debian.wait_for(lambda: ask(b"version\r\n").startswith(b"VERSION"), "the server")
     assert "ringcached" in system.run("ps", "-o", "user:20=", "-C", "ringcached", check=False) or \
         system.run("stat", "-c", "%U", "/dev/shm/ringcached.items").strip() == "ringcached"
+    real_clients.share_items(PORT)
     assert ask(b"set fruit 7 0 5\r\napple\r\n") == b"STORED\r\n"
 
     system.run("systemctl", "restart", "ringcached")
@@ -203,4 +187,4 @@ def init_story(system):
     shell(system, "! journalctl | grep -F -f ringcache-cluster/admin/secret -f ringcache-cluster/app/password")
 
 
-main()
+main(*sys.argv[1:])
