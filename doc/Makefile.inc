@@ -22,6 +22,7 @@ nobase_dist_doc_DATA = \
 	doc/hot-keys.md \
 	doc/how-it-works.md \
 	doc/import.md \
+	doc/install.md \
 	doc/kubernetes.md \
 	doc/limits.md \
 	doc/membership.md \
@@ -56,7 +57,7 @@ nobase_dist_doc_DATA = \
 	doc/users.md
 doc_DATA = doc/installed/README.md
 EXTRA_DIST += README.md doc/decisions.md doc/dev/README.md doc/dev/architecture.md doc/dev/extending.md doc/dev/fault-search.md \
-	doc/dev/layers.md doc/dev/paths.md doc/dev/testing.md doc/dev/writing-tests.md
+	doc/dev/layers.md doc/dev/paths.md doc/dev/releasing.md doc/dev/testing.md doc/dev/writing-tests.md
 CLEANFILES += doc/installed/README.md
 doc/installed/README.md: README.md
 	@$(MKDIR_P) doc/installed

@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""doc/production.md: the service starts, and -e keeps items only together with its .meta file."""
+"""doc/install.md: the service starts, and -e keeps items only together with its .meta file."""
 
 import runner
 
-with runner.page("doc/production.md#Install", "doc/production.md#Run the service") as page:
-    page.cannot_run("Install", "it changes the system; t/package builds the package")
+with runner.page("doc/install.md") as page:
+    for title in "Install the package", "Run a container", "Use Compose", "Build from source":
+        page.cannot_run(title, "it changes the system; script/release checks these files")
     page.run("Run the service", on=1)
     page.shell("printf 'listen 127.0.0.1\\nmemory-file /dev/shm/ringcached.items\\n' >/etc/ringcached.conf; systemctl restart ringcached\n"
                "ringctl set greeting hello; systemctl restart ringcached; ringctl get greeting", on=1)

@@ -66,7 +66,7 @@ with runner.page("doc/kubernetes.md", "doc/backup.md#Schedule backups on Kuberne
     import jsonschema
 
     schema = json.loads((runner.TOP / CHART / "values.schema.json").read_text(encoding="utf-8"))
-    page.cannot_run("Install", "it needs a registry; t/package/container.py builds the image", 0, 1)
+    page.cannot_run("Install", "it needs a registry; script/release checks the image and the packaged chart", 0, 1)
     page.shell(FUNCTIONS)
     for printed in (page.run("Install", 1, 2), *(page.run(title, 0, 1) for title in TASKS_WITH_VALUES)):
         assert values_in(printed)

@@ -107,7 +107,6 @@ def load_balancer(page):
 
 runner.require("redis-cli --version && /usr/bin/python3 -c 'import redis'", "redis-cli or redis-py")
 with runner.page("doc/production.md", "doc/client-failover.md") as opened:
-    opened.cannot_run("Run a container", "it changes the system; t/package builds the image")
     sessions(opened)
     queue(opened)
     load_balancer(opened)

@@ -7,11 +7,10 @@ import runner
 
 runner.require("/usr/bin/python3 -c 'import pymemcache, redis'", "pymemcache or redis-py")
 with runner.page("README.md") as page:
-    page.cannot_run("Ringcache", "t/cli/test_script.py runs script/server; script/test runs this test",
-                    0, 1)
+    page.cannot_run("Try it", "t/cli/test_script.py runs script/server, and script/release checks the image and the package", 0, 3)
     page.background("ringcached -u nobody -l 127.0.0.1")
     page.machines.wait_for_port(runner.DESK, "127.0.0.1")
-    page.run("Ringcache", 1)
+    page.run("Try it", 3)
 
 readme = (runner.TOP / "README.md").read_text(encoding="utf-8")
 section = re.search(r"(?ms)^## Performance\n(.*?)^## Limits", readme).group(1)
