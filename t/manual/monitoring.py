@@ -1,5 +1,7 @@
 #!/usr/bin/python3
-"""The pages on monitoring, troubleshooting and the protocol, and changes of settings, on one server and on the cache of `ringctl init`."""
+"""The pages on monitoring, troubleshooting and the protocol, and changes of settings, on one server and on the cache of `ringctl init`.
+
+In the short form, the cluster repeats only some of the tasks."""
 
 import contextlib
 import re
@@ -8,6 +10,7 @@ import subprocess
 import threading
 
 import runner
+from forms import FULL
 from runner import testlib
 
 PLAIN_PORT = 11212  # The tunnel ends here, because ringctl uses no TLS on a Unix socket.
@@ -89,21 +92,23 @@ def change_a_setting(page):
     page.run("Reload the configuration")
 
 
-def everywhere(page, address, connect):
-    """The tasks that one server and a cluster have in common."""
-    for title in ("Check health", "Check whether a node is ready", "Store, read and delete an item", "Delete all keys with a prefix",
-                  "Write only if nothing has changed", "Statistics", "Look up a statistic of a feature", "stats losses"):
+def main_tasks(page, connect):
+    for title in "Check health", "Check whether a node is ready", "Store, read and delete an item", "Statistics":
         page.run(title)
     page.run(HTTP, 1)
+    page.shell("ringctl set order:7 paid")
+    find_hot_key(page, connect)
+    change_a_setting(page)
+
+
+def other_tasks(page, address):
+    for title in ("Delete all keys with a prefix", "Write only if nothing has changed", "Look up a statistic of a feature", "stats losses",
+                  "Explain a low hit ratio", "Address a pool over REST"):
+        page.run(title)
+    page.run("Explain high latency", 0, 1)
     with page.machines.connect(1, address) as client:
         for title in "Meta commands", "Administration":
             page.converse(title, client)
-    page.shell("ringctl set order:7 paid")
-    find_hot_key(page, connect)
-    page.run("Explain a low hit ratio")
-    page.run("Explain high latency", 0, 1)
-    page.run("Address a pool over REST")
-    change_a_setting(page)
 
 
 runner.require("command -v promtool", "promtool")
@@ -112,7 +117,8 @@ with runner.page("doc/monitoring.md", "doc/troubleshooting.md", "doc/protocol.md
     with runner.one_server(opened) as server:
         server.run(HTTP, 0, 1)
         server.run("REST API", 0, 1)
-        everywhere(server, "127.0.0.1", PLAIN)
+        main_tasks(server, PLAIN)
+        other_tasks(server, "127.0.0.1")
     runner.init_quick_cluster(opened, "cache", f"listen 0.0.0.0, notls:127.0.0.1:{PLAIN_PORT}\n")
     opened.machines.log_in()
     cluster = runner.on_cluster(opened)
@@ -125,7 +131,9 @@ with runner.page("doc/monitoring.md", "doc/troubleshooting.md", "doc/protocol.md
     with opened.machines.connect(1) as client:
         for title in "Waiting for replicas", "Reading from the primary":
             opened.converse(title, client)
-    everywhere(cluster, "10.0.0.1", SECURE)
+    main_tasks(cluster, SECURE)
+    if FULL:
+        other_tasks(cluster, "10.0.0.1")
     opened.cannot_run("Trace with USDT probes", "it needs BPF; t/exec/probes.py checks the probes")
     check_prometheus(opened)
     check_through_tunnel(opened.machines)

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """doc/pools.md, memory.md, recipes.md and limits.md, on one server.
 
-The cache of `ringctl init` repeats the tasks, in the short form without compression and the recipes."""
+The cache of `ringctl init` repeats the tasks; in the short form, only a few of them."""
 
 import json
 import re
@@ -19,6 +19,7 @@ accept = 127.0.0.1:11211
 connect = 10.0.0.1:11211
 cert = ringcache-cluster/app/app.pem
 """
+MANAGE = ("Create a pool", "List, change and remove pools")
 COMMANDS = [*(("RPUSH", "queue:mail", *["x" * 900] * 100) for _ in range(20)),
             *(("SET", f"session_{n:08x}", "s" * 400, "EX", 1800) for n in range(2000)),
             *(("SET", f"user:{n}:cart", "c" * 1500) for n in range(400)),
@@ -135,19 +136,21 @@ def with_compression(page, client):
     page.run("Compress values", 1)
 
 
-def tasks(page, is_whole=True):
-    for title in "Create a pool", "List, change and remove pools":
-        page.run(title)
+def tasks(page):
     with page.machines.connect(page.machine, "127.0.0.1") as client:
         memory(page, client)
     page.shell("ringctl flush-all --yes")
-    if is_whole:
-        with page.machines.connect(page.machine, "127.0.0.1") as client:
-            with_compression(page, client)
-    else:
-        page.run("Set a default TTL and jitter")
-        pools(page)
+    with page.machines.connect(page.machine, "127.0.0.1") as client:
+        with_compression(page, client)
     page.run("Choose what is evicted")
+
+
+def through_stunnel(page):
+    page.substitute("bytes      db\n", "bytes db node\n")
+    (page.home / "stunnel.conf").write_text(STUNNEL)
+    page.background("stunnel stunnel.conf")
+    page.machines.wait_for_port(DESK, "127.0.0.1")
+    tasks(page)
 
 
 runner.require("redis-cli --version && command -v stunnel", "redis-cli or stunnel")
@@ -155,13 +158,13 @@ runner.require("/usr/bin/python3 -c 'import pymemcache, redis'", "pymemcache or 
 runner.require("php -m | grep -q memcached", "php-memcached")
 with runner.page("doc/pools.md", "doc/memory.md", "doc/recipes.md", "doc/limits.md") as opened:
     with runner.one_server(opened) as server:
+        for heading in MANAGE:
+            server.run(heading)
         tasks(server)
     runner.init_quick_cluster(opened, "cache")
     cluster = runner.on_cluster(opened)
-    cluster.substitute("bytes      db\n", "bytes db node\n")
-    cluster.run("Limits")
+    for heading in "Limits", *MANAGE, "Size a cluster":
+        cluster.run(heading)
     assert "provide" in cluster.shell("ringcached -u ringcached --config=/etc/ringcached.conf --check-config", on=1)
-    (opened.home / "stunnel.conf").write_text(STUNNEL)
-    opened.background("stunnel stunnel.conf")
-    opened.machines.wait_for_port(DESK, "127.0.0.1")
-    tasks(cluster, is_whole=FULL)
+    if FULL:
+        through_stunnel(cluster)
