@@ -25,6 +25,7 @@ COPY --from=build /out/usr/bin /usr/bin
 COPY contrib/container /usr/local/bin
 COPY LICENSE /usr/share/doc/ringcache/copyright
 RUN cd /usr/local/bin && chmod 755 docker-entrypoint.sh && for name in redis valkey; do ln -s /usr/bin/ringcached $name-server && ln -s /usr/bin/valkey-cli $name-cli; done
+RUN cd /usr/bin && for tool in benchmark check-aof check-rdb cli; do ln -s valkey-$tool redis-$tool; done
 ENV RINGCACHE_IMAGE_DATA=/data
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["docker-entrypoint.sh"]

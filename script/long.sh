@@ -139,7 +139,7 @@ part_fresh_debian() {
 }
 
 part_release() {
-	local of_shard=('' 'tarball containerfile' debian12 'debian13 images chart') words
+	local of_shard=('' 'tarball containerfile' 'debian12 buildpackage' 'debian13 images chart') words
 
 	read -ra words <<<"${of_shard[${shard%/*}]}"
 	run "release.${shard%/*}" "$step_limit" script/release "${words[@]}"

@@ -5,7 +5,8 @@
 #
 # memcached and Redis clients connect to 127.0.0.1:11211, or from other services to ringcache:11211.
 # The dashboard is at http://127.0.0.1:9150/. Neither port requires a password, so they are published
-# only on 127.0.0.1. A full cache evicts items; add --profile=redis and --port=11211 to refuse writes instead.
+# only on 127.0.0.1. A full cache evicts items. For Redis' defaults, which refuse writes instead, add
+# --profile=redis, --port=11211 and --no-protected-mode.
 services:
   ringcache:
     image: ringcached

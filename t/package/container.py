@@ -26,6 +26,7 @@ def serve_real_clients(version):
             assert version in podman("exec", container, "ringcached", "--version")
             for client in "redis-cli", "valkey-cli":
                 assert podman("exec", container, client, "-p", str(port), "get", "visits") == "42"
+            assert "SET" in podman("exec", container, "redis-benchmark", "-p", str(port), "-t", "set", "-n", "100", "--csv")
             assert podman("exec", container, "ringctl", "-s", f"127.0.0.1:{port}", "get", "visits") == "42"
     assert serve(MEMCACHED, ["ringcached", "--scripts"], debian.EVAL) == debian.EVAL_REPLY
     assert serve(REDIS, ["ringcached", "--profile=redis", "--no-protected-mode"], debian.EVAL) == debian.EVAL_REPLY
