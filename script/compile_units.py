@@ -20,8 +20,8 @@ from pathlib import Path
 UNIT_SOURCES = 16
 TARGETS = r"^am_(?:auth|proto|ringctl|server|slab)_\w+_OBJECTS =(.*)"
 OBJECT = r"(\S+)\.\$\(OBJEXT\)"
-# Some programs link only a few objects of these directories, without the libraries that the others need.
-PARTLY_LINKED = ("ringctl/parsers/", "server/region/", "server/resp/hll/", "server/resp/types/")
+# Some programs link only a few of the objects with these prefixes, without the libraries that the others need.
+PARTLY_LINKED = ("auth/auth_sasl", "auth/sasl_", "ringctl/parsers/", "server/region/", "server/resp/hll/", "server/resp/types/")
 # Macros, tags (with their space), enumerators, static functions, and declarations.
 NAMES = (r"^#define (\w+)|^(?:struct|enum|union)( \w+) \{|^\t([A-Z]\w*)(?:,| =)|^(?:\w.* )?static .*\n(\w+)\("
          r"|^(?!struct \w+;)(?:[a-z]\w*|\}) (?:.*?\W)??(?!__attribute__|format\()(\w+)(?:[\[;(]| =)")
