@@ -149,7 +149,7 @@ def queue(page):
     page.substitute("not a point in time: keys could change while they were read; --consistent prevents that", "a point in time: all items are of one moment")
     page.substitute("all nodes of 127.0.0.1:11211, with a flush", "all nodes of 10.0.0.1:6379, key by key")
     page.substitute("all nodes of 127.0.0.1:11211", "all nodes of 10.0.0.1:6379")
-    page.substitute("  127.0.0.1:11211: covers 2 s of 2 d 0 h, with 0 B retained", "  a: covers 2 s of 2 d 0 h, with 0 B retained (no node covers less)")
+    page.substitute("  127.0.0.1:11211: covers 2 s of 2 d 0 h, with 0 B retained", "  ...: covers 2 s of 2 d 0 h, with 0 B retained (no node covers less)")
     page.substitute("ringctl flush-all --yes\n", "ringctl config set disable-flush-all no\nringctl flush-all --yes\nringctl config unset disable-flush-all\n")
     take_backups(page, *FILES, *sized((), MORE_FILES))
     undo(page)
