@@ -120,7 +120,7 @@ def move_securely(page):
 def move_with_requirepass(page):
     """The variables that the page names are enough, so the commands stay as they are."""
     page.shell("redis-cli -h 10.0.0.5 CONFIG SET requirepass secret")
-    variables = re.search(r"`export (RINGCTL_.*?)`", (runner.TOP / "doc/from-redis.md").read_text(encoding="utf-8"))[1]
+    variables = re.search(r"`export (RINGCTL_[^`]*=PASSWORD[^`]*)`", (runner.TOP / "doc/from-redis.md").read_text(encoding="utf-8"))[1]
     for title in "Check", "Prepare Redis":
         (command, _), = runner.PROMPT.findall(page.text(title))
         page.shell(f"! {command.strip()}")
