@@ -57,13 +57,19 @@ jobs:
           key: rotation-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: rotation-
 
+      - name: Install micromamba for the part release
+        if: github.event_name == 'schedule'
+        uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+
       - name: Run the long tests that have waited longest
         id: rotate
         if: github.event_name == 'schedule'
         timeout-minutes: 280
         run: |
           git show HEAD:t/long/last_runs.txt >>t/long/last_runs.txt
-          script/test long rotate 120
+          TMPDIR=$RUNNER_TEMP script/test long rotate 120
 
       - name: Save the rotation
         if: always() && steps.rotate.outcome != 'skipped'
