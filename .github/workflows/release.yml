@@ -98,7 +98,7 @@ jobs:
           docker login "${REGISTRY%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           helm registry login "${REGISTRY%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           for image in ringcached ringcache-redis; do
-            docker load --input "$image-image-$version-amd64.tar.xz"
+            docker load --input "$image-image-$version-amd64.tar"
             docker push "$REGISTRY/$image:$version"
           done
           helm push "ringcache-$version.tgz" "oci://$REGISTRY/charts"
