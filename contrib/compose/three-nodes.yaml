@@ -8,16 +8,22 @@
 # password, so they are published only on 127.0.0.1. For several machines, use "ringctl init".
 x-node: &node
   image: ringcached
+  # The first node to start generates the cluster's secret. Each node has its own directory in the volume.
+  entrypoint:
+    - sh
+    - -ec
+    - |
+      flock /data sh -c 'umask 077; test -s /data/secret || head -c 32 /dev/urandom | base64 >/data/secret'
+      exec ringcached "$$@"
+    - sh
   environment:
     RINGCACHE_OPT_PEERS: a=a,b=b,c=c
-    RINGCACHE_OPT_SECRET: /secret/cluster
+    RINGCACHE_OPT_SECRET: /data/secret
     RINGCACHE_OPT_MEMORY_LIMIT: 256
     RINGCACHE_OPT_THREADS: 2
-    RINGCACHE_OPT_DATA_DIR: /data/ringcache
     RINGCACHE_OPT_HTTP: 0.0.0.0:9150
-    RINGCTL_SECRET: /secret/cluster
-  depends_on:
-    secret: {condition: service_completed_successfully}
+    RINGCTL_SECRET: /data/secret
+  volumes: ["data:/data"]
   healthcheck:
     test: [CMD, ringctl, ready]
     interval: 5s
@@ -27,29 +33,18 @@ x-node: &node
   restart: unless-stopped
 
 services:
-  # Generates the cluster's secret at the first start.
-  secret:
-    image: ringcached
-    command: [sh, -c, "test -s /data/cluster || (umask 077; head -c 32 /dev/urandom | base64 >/data/cluster)"]
-    volumes: ["secret:/data"]
   a:
     <<: *node
-    command: [--node=a]
+    command: [--node=a, --data-dir=/data/a]
     ports: ["127.0.0.1:11211:11211", "127.0.0.1:9150:9150"]
-    volumes: ["a:/data", "secret:/secret:ro"]
   b:
     <<: *node
-    command: [--node=b]
+    command: [--node=b, --data-dir=/data/b]
     ports: ["127.0.0.1:11212:11211"]
-    volumes: ["b:/data", "secret:/secret:ro"]
   c:
     <<: *node
-    command: [--node=c]
+    command: [--node=c, --data-dir=/data/c]
     ports: ["127.0.0.1:11213:11211"]
-    volumes: ["c:/data", "secret:/secret:ro"]
 
 volumes:
-  secret:
-  a:
-  b:
-  c:
+  data:

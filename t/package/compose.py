@@ -22,10 +22,10 @@ class Project:
     def __call__(self, *arguments):
         return subprocess.run([*self.command, *arguments], stdout=subprocess.PIPE, text=True, check=True, timeout=2 * debian.PATIENCE).stdout.strip()
 
-    def up(self, *services):
+    def up(self):
         """Without systemd, Podman runs a health check only on request."""
         self("up", "--detach")
-        for container in self("ps", "--quiet", *services).split():
+        for container in self("ps", "--quiet").split():
             debian.wait_for(lambda: subprocess.run(["podman", "healthcheck", "run", container], check=False).returncode == 0, "a healthy container")
 
 
@@ -61,12 +61,12 @@ def assert_dashboard():
 
 
 def one_server(compose):
-    compose.up("ringcache")
+    compose.up()
     real_clients.share_items(11211)
     assert_dashboard()
     write_items(11211)
     compose("down")
-    compose.up("ringcache")
+    compose.up()
     assert_items(11211)
 
 
@@ -74,7 +74,7 @@ def three_nodes(compose):
     def wait():
         assert "all 3 nodes are up" in compose("exec", "-T", "a", "ringctl", "wait")
 
-    compose.up("a", "b", "c")
+    compose.up()
     wait()
     real_clients.share_items(11212, 11213)
     assert_dashboard()
@@ -84,13 +84,13 @@ def three_nodes(compose):
     podman("kill", compose("ps", "--quiet", "c"))
     assert_items(11212)
     debian.wait_for(lambda: all(ask(11212, b"touch %s 0\r\n" % key.encode()) == b"TOUCHED\r\n" for key in ITEMS), "the failover")
-    compose.up("a", "b", "c")
+    compose.up()
     wait()
     assert_items(11213)
 
     # New containers get other addresses.
     compose("down")
-    compose.up("a", "b", "c")
+    compose.up()
     wait()
     assert_items(11211)
 
