@@ -37,6 +37,7 @@
 #include "server/core/durable.h"
 #include "server/replicate/edits/mend.h"
 #include "server/replicate/gone.h"
+#include "server/replicate/notes.h"
 #include "server/replicate/partial/exchange.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/round.h"
@@ -539,7 +540,8 @@ continue_walk(struct anti_entropy *ae, uint64_t until)
 		if (ae->session->credit.grant == 0)
 			round_walk_end_turn(&ae->walk);
 		send_list(ae);
-		send_end(ae, END_LISTS);
+		if (notes_send_clock(ae->session))
+			send_end(ae, END_LISTS);
 		if (ae->ends_sent[END_LISTS])
 			ae->state = ANTI_ENTROPY_ENDS;
 	} else if (ae->state == ANTI_ENTROPY_ENDS && ae->unanswered == 0 &&

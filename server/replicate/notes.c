@@ -27,6 +27,7 @@
 
 struct notes {
 	notes_taker *take;
+	notes_clock *clock;
 	void *context;
 	struct note_bucket {
 		uint64_t latest, displaced; /* atomic: a word, and the time of one */
@@ -36,12 +37,13 @@ struct notes {
 /* ---------------------------------------------------------------- the table */
 
 bool
-notes_start(struct replicate *r, notes_taker *take, void *context)
+notes_start(struct replicate *r, notes_taker *take, notes_clock *clock, void *context)
 {
 	if (r->notes == NULL) {
 		if ((r->notes = calloc(1, sizeof(*r->notes))) == NULL)
 			return false;
 		r->notes->take = take;
+		r->notes->clock = clock;
 		r->notes->context = context;
 	}
 	store_release(&r->has_notes, true);
@@ -282,6 +284,21 @@ notes_send(struct replica_session *session)
 	return out->len == 0;
 }
 
+bool
+notes_send_clock(struct replica_session *session)
+{
+	const struct replicate *r = session->worker->replicate;
+	char note[NOTE_HEAD] = {0}, body[NOTE_HEAD + NOTES_END];
+	uint64_t time;
+
+	if (!notes_are_on(r) || session->is_before_0_6)
+		return true;
+	time = htole64(r->notes->clock(r->notes->context, 0));
+	memcpy(note, &time, sizeof(time));
+	(void)write_notes(body, note, sizeof(note));
+	return replica_session_send(session, FRAME_REPLICATE, DATA_NOTES, 0, body, sizeof(body));
+}
+
 /* ---------------------------------------------------------------- receiving */
 
 uint64_t
@@ -298,8 +315,13 @@ static void
 take_note(struct replicate_worker *w, struct slice name, uint64_t time)
 {
 	struct replicate *r = w->replicate;
-	const struct store_key key = store_key(r->store, name.ptr, name.len);
+	struct store_key key;
 
+	if (name.len == 0) {
+		(void)r->notes->clock(r->notes->context, time);
+		return;
+	}
+	key = store_key(r->store, name.ptr, name.len);
 	if (w->placement.copies > 1)
 		notes_enter(r, &key, time & ~WORD_TOUCH, time & WORD_TOUCH);
 	r->notes->take(r->notes->context, &key, time & ~WORD_TOUCH, time & WORD_TOUCH);
@@ -323,8 +345,8 @@ notes_receive(struct replica_session *session, struct frame *frame)
 		uint64_t time;
 		size_t size;
 
-		if (notes.len <= NOTE_HEAD || (size = note_size(notes.ptr)) > notes.len ||
-		    size == NOTE_HEAD || size > NOTE_HEAD + STORE_KEY_MAX)
+		if (notes.len < NOTE_HEAD || (size = note_size(notes.ptr)) > notes.len ||
+		    size > NOTE_HEAD + STORE_KEY_MAX)
 			return false;
 		memcpy(&time, notes.ptr, sizeof(time));
 		if (notes_are_on(session->worker->replicate))

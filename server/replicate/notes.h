@@ -9,6 +9,9 @@
  *
  * Little endian. The lowest bit of TIME is set if only the expiry has changed. A note may repeat, its time
  * may be a little late, and under a long lag it may name a key whose last change was not logged.
+ *
+ * A resync has no note for a key that is gone. So from FRAME_VERSION_0_6 on, it has one without a key,
+ * whose TIME is the sender's clock.
  */
 #ifndef SERVER_REPLICATE_NOTES_H
 #define SERVER_REPLICATE_NOTES_H
@@ -25,9 +28,12 @@ struct replicate_worker;
 /* Takes a change of KEY at TIME, or at an unknown time if that is 0. A worker calls it, without a lock. */
 typedef void notes_taker(void *context, const struct store_key *key, uint64_t time, bool is_touch);
 
-/* Begins and ends the notes for the keys of shared pools. Any thread, one at a time. TAKE and CONTEXT
- * must not change. False if memory is out. */
-bool notes_start(struct replicate *r, notes_taker *take, void *context);
+/* Raises this node's clock to a peer's TIME, which may be 0, and returns the present time. */
+typedef uint64_t notes_clock(void *context, uint64_t time);
+
+/* Begins and ends the notes for the keys of shared pools. Any thread, one at a time. TAKE, CLOCK and
+ * CONTEXT must not change. False if memory is out. */
+bool notes_start(struct replicate *r, notes_taker *take, notes_clock *clock, void *context);
 void notes_stop(struct replicate *r);
 
 /* KEY has a logged change at TIME. The calling worker has locked its stripe, and replicates the key in
@@ -58,6 +64,9 @@ char *notes_attach(
 
 /* Sends the notes for the named keys in frames of their own. False if some are left. No lock may be held. */
 bool notes_send(struct replica_session *session);
+
+/* Sends this node's clock, if the peer needs it. False if the link does not take it. */
+bool notes_send_clock(struct replica_session *session);
 
 /* Takes the notes off FRAME, which has DATA_NOTES. False if they break the protocol. */
 bool notes_receive(struct replica_session *session, struct frame *frame);

@@ -250,7 +250,7 @@ struct replica_session {
 	bool is_level;      /* see level.h */
 	bool is_before_0_4; /* the peer on the last link knows no RECORD_PATCH */
 	bool is_before_0_5; /* nor RECORD_MOVE */
-	bool is_before_0_6; /* nor partial rounds */
+	bool is_before_0_6; /* nor partial rounds and notes without a key */
 
 	/* From the peer's ACKs; in an incoming session, as last sent. */
 	struct room_report report;

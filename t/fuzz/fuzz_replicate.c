@@ -36,6 +36,12 @@ take_note(
 	ASSERT(key->len > 0 && key->len <= STORE_KEY_MAX);
 }
 
+static uint64_t
+raise_clock(void *context UNUSED, uint64_t time UNUSED)
+{
+	return now;
+}
+
 static char *
 frame_room(void *link, size_t body_max)
 {
@@ -204,7 +210,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	ASSERT(store_new(&options.store, &store_options, &error) == 0);
 	store_clock_set(options.store, 100);
 	r = replicate_new(&options);
-	ASSERT(r != NULL && notes_start(r, take_note, NULL));
+	ASSERT(r != NULL && notes_start(r, take_note, raise_clock, NULL));
 	w = replicate_worker_new(r, 0);
 	ASSERT(w != NULL);
 	replicate_set_placement(w, &placement);

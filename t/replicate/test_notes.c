@@ -30,6 +30,18 @@ take(void *context, const struct store_key *key, uint64_t time, bool is_touch)
 			    time > all[i].time ? time : all[i].time, all[i].count + 1, is_touch};
 }
 
+static uint64_t clocks[SIM_NODES];
+
+static uint64_t
+raise_clock(void *context, uint64_t time)
+{
+	uint64_t *clock = &clocks[((struct told *)context - told[0]) / NAMES];
+
+	if (time > *clock)
+		*clock = time;
+	return *clock;
+}
+
 static uint64_t
 now(void)
 {
@@ -53,7 +65,7 @@ begin(unsigned copies, bool durable)
 	    quota_table_parse(&table, SLICE_LITERAL("default,share=values"), error), "%s", error);
 	for (unsigned i = 0; i < SIM_NODES; i++)
 		cr_assert(quota_install(sim.nodes[i].store, &table) &&
-		    notes_start(sim.nodes[i].replicate, take, told[i]));
+		    notes_start(sim.nodes[i].replicate, take, raise_clock, told[i]));
 	for (unsigned n = 0, i = 0; i < NAMES; n++) {
 		names[i] = name_of(n, rooms[i]);
 		i += sim_primary(&sim, names[i]) == 0 &&
@@ -253,6 +265,33 @@ Test(notes, a_removal_by_a_background_resync_is_told_without_a_time)
 	cr_assert_eq(seqno_at(&sim, 1, names[0]), 0);
 	cr_assert(told[1][0].count == 1 && told[1][0].time == 0);
 	cr_assert_eq(stats_of(&sim, 1, 0).differences, 1);
+}
+
+static void
+resync_after_a_change(bool is_before_0_6)
+{
+	begin(1, false);
+	settle();
+	for (struct sim_link *link = sim.links; link < sim.links + SIM_LINKS; link++)
+		for (unsigned i = 0; i < 2 && link->used; i++)
+			link->side[i].session->is_before_0_6 = is_before_0_6;
+	clocks[0] = now();
+	sim.nodes[0].replicate->options.resync_interval = 100000000;
+	sim_time += 100000000;
+	settle();
+	cr_assert_gt(stats_of(&sim, 0, 1).checks + stats_of(&sim, 1, 0).checks, 0);
+}
+
+Test(notes, a_resync_without_items_raises_the_clock)
+{
+	resync_after_a_change(false);
+	cr_assert_eq(clocks[1], clocks[0]);
+}
+
+Test(notes, an_older_peer_gets_no_note_without_a_key)
+{
+	resync_after_a_change(true);
+	cr_assert_eq(clocks[1], 0);
 }
 
 /* Whichever replica has a state of a key has been told of every logged change before that state. */

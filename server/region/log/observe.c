@@ -50,6 +50,15 @@ take_note(void *context, const struct store_key *key, uint64_t time, bool is_tou
 		(void)log_append(r, slot, key->hash, entry);
 }
 
+static uint64_t
+raise_clock(void *context, uint64_t time)
+{
+	struct region *r = context;
+
+	(void)region_clock_raise(&r->clock, time); /* RULE(RAISE_RESYNC) */
+	return region_now(&r->clock);
+}
+
 /* Whether M, which is a client's, asks that no client reads the key's previous value any more. */
 static bool
 invalidates(const struct store *st, const struct store_mutation *m)
@@ -202,7 +211,7 @@ log_observe(struct region *r, bool observes)
 	struct replicate *replicate =
 	    r->server->cluster != NULL ? r->server->cluster->replicate : NULL;
 
-	if (observes && replicate != NULL && !notes_start(replicate, take_note, r))
+	if (observes && replicate != NULL && !notes_start(replicate, take_note, raise_clock, r))
 		return false;
 	if (observes == r->log->observes)
 		return true;

@@ -11,6 +11,7 @@
 /* Clocks */
 REGION_RULE(NEVER_BACK,      STALE,    "a node's times rise, even if its wall clock steps back")
 REGION_RULE(RAISE_REPLICA,   STALE,    "a replica raises its clock to the time of its primary's change")
+REGION_RULE(RAISE_RESYNC,    STALE,    "and to its primary's clock in a resync")
 REGION_RULE(RAISE_RECORD,    DIVERGED, "a follower raises its clock to the time of a record")
 
 /* The log */
