@@ -316,6 +316,28 @@ ghosts_grow(void **state)
 	store_free(&st);
 }
 
+static void
+ghosts_wait_for_charged_pages(void **state)
+{
+	struct store *st = make();
+	const uint32_t before = st->slots[0].ghost_buckets;
+
+	(void)state;
+	st->items = 100000;
+	st->limit_kept = true;
+	st->pages_charged = 1;
+	st->pages_held = st->pages_limit;
+	lock_take(&st->grow_lock);
+	ghost_grow(st);
+	assert_int_equal(st->slots[0].ghost_buckets, before);
+	st->pages_held /= 2;
+	ghost_grow(st);
+	assert_true(st->slots[0].ghost_buckets > before);
+	lock_release(&st->grow_lock);
+	st->pages_held = 0;
+	store_free(&st);
+}
+
 #define CHAIN_ITEMS (64u * BUCKET_SLOTS) /* the most that a chain holds */
 
 /* Makes a key that belongs to the first bucket, however far the table grows. */
@@ -367,6 +389,7 @@ main(void)
 	    cmocka_unit_test(hints_of_all_lengths),
 	    cmocka_unit_test(hints_of_recut_pages),
 	    cmocka_unit_test(ghosts_grow),
+	    cmocka_unit_test(ghosts_wait_for_charged_pages),
 	};
 
 	return cmocka_run_group_tests(tests, model_join, model_leave);
