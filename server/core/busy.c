@@ -9,6 +9,7 @@
 #include "base/progress.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
+#include "server/journal/kept.h"
 
 static void
 on_progress(void *worker)
@@ -57,8 +58,21 @@ cpu_us_of(const struct worker *w)
 }
 
 void
+busy_vouch_for_all(struct server *server)
+{
+	for (uint32_t i = 0; i < server->worker_count; i++) {
+		struct worker *w = server->workers[i];
+
+		if (load_relaxed(&w->pulse.missed) < BUSY_TURN_MS / 1000)
+			server->cluster_hooks->vouch(w);
+	}
+}
+
+void
 busy_watch(struct server *server)
 {
+	if (journal_is_copying(server->journal))
+		busy_vouch_for_all(server);
 	for (uint32_t i = 0; i < server->worker_count; i++) {
 		struct worker *w = server->workers[i];
 		struct busy *b = &w->busy;

@@ -4,7 +4,8 @@
  * turn a worker shows life whenever its work advances (base/progress.h).
  *
  * A library's function cannot report that. Its caller states how much CPU time the call can need, and
- * another thread shows life for the worker while that is being used.
+ * another thread shows life for the worker while that is being used. That thread also shows life
+ * for all workers while the journal's saver copies a huge element, because they may wait for its lock.
  */
 #ifndef SERVER_CORE_BUSY_H
 #define SERVER_CORE_BUSY_H
@@ -36,6 +37,9 @@ void busy_start(struct worker *w);
 
 /* W enters a library for at most LIMIT_MS of CPU time; 0 = it has left. */
 void busy_expect(struct worker *w, uint32_t limit_ms);
+
+/* Shows life for the workers of a cluster node, unless they have waited for BUSY_TURN_MS. Any thread. */
+void busy_vouch_for_all(struct server *server);
 
 /* One other thread calls this every 20 ms, while the workers run. */
 void busy_watch(struct server *server);

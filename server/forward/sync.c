@@ -16,6 +16,7 @@
 #include "server/forward/impl.h"
 #include "server/forward/locked.h"
 #include "server/forward/request.h"
+#include "server/journal/kept.h"
 #include "server/replicate/admission.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/prospect.h"
@@ -576,7 +577,8 @@ send_heartbeat(struct sync_hold *h, uint64_t waited, uint64_t interval)
 	(void)link_write(h->link, FRAME_REPLY, 0, h->id, SLICE_LITERAL(""));
 }
 
-/* In a durable cluster, a reply outwaits the failover of a replica, and the copy of a large value. */
+/* In a durable cluster, a reply outwaits the failover of a replica, and the time to save and copy
+ * a large value. */
 static bool
 is_overdue(struct worker *w, struct sync_hold *h, uint64_t waited)
 {
@@ -591,7 +593,11 @@ is_overdue(struct worker *w, struct sync_hold *h, uint64_t waited)
 	send_heartbeat(h, waited, s->peer_timeout / 4);
 	if (waited < MAX(s->failover_wait, replicate_hold_limit(w)))
 		return false;
-	return waited >= COPY_WAIT_MS || !admission_allows_copy(w->cluster->replicate, h->wait.end);
+	if (waited >= COPY_WAIT_MS)
+		return true;
+	if (journal_is_saving(w->server->journal) && !commit_is_synced(w, h->position))
+		return false;
+	return !admission_allows_copy(w->cluster->replicate, h->wait.end);
 }
 
 /* Finishes H if its result is known. */

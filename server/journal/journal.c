@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "base/log.h"
+#include "base/progress.h"
 #include "server/journal/impl.h"
 #include "server/journal/mixture.h"
 
@@ -14,6 +15,9 @@
 #define SEGMENTS_IN_STORE 8u
 
 #define REPORT_US (2 * SECOND_US)
+
+/* A step of the saver is long after this time, and each report of progress then counts for as long. */
+#define LONG_STEP_US (SECOND_US / 5)
 
 /* A stop that waits so long for a thread logs why. */
 #define JOIN_SECONDS 5
@@ -176,6 +180,20 @@ syncer_main(void *arg)
 	return NULL;
 }
 
+static void
+on_saver_progress(void *journal)
+{
+	struct journal *j = journal;
+	const uint64_t now = journal_now(j);
+
+	if (j->saver.copying_since == 0)
+		j->saver.copying_since = now;
+	if (now - j->saver.copying_since < LONG_STEP_US)
+		return;
+	store_relaxed(&j->copying_until, now + LONG_STEP_US);
+	store_relaxed(&j->saving_until, now + SAVING_US);
+}
+
 /* A batch thread never preempts a worker when it wakes up. A lower priority would be worse: the
  * saver holds the locks of stripes. */
 static void *
@@ -185,7 +203,9 @@ saver_main(void *arg)
 
 	(void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
 	store_thread_join();
+	progress_listen(on_saver_progress, j);
 	while (!is_stopping(j)) {
+		j->saver.copying_since = 0;
 		if (saver_step(j)) {
 			store_thread_quiescent();
 			continue;

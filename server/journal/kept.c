@@ -50,6 +50,12 @@ journal_is_saving(const struct journal *j)
 	    journal_now(j) < load_relaxed(&j->saving_until);
 }
 
+bool
+journal_is_copying(const struct journal *j)
+{
+	return j != NULL && journal_now(j) < load_relaxed(&j->copying_until);
+}
+
 /* With --journal=keys, only a snapshot has values. */
 bool
 journal_has_values(struct journal *j, uint64_t position)

@@ -20,9 +20,13 @@ bool journal_has_kept(struct journal *j, uint64_t position);
 /* The same for any journal. Unless it keeps values, the caller has called journal_snapshot. */
 bool journal_has_values(struct journal *j, uint64_t position);
 
-/* Whether journal_synced waits for the rest of a large value, while the disk keeps syncing its parts.
- * That delay is no fault of the disk. J may be NULL. Any thread. */
+/* Whether journal_synced waits for the rest of a large value, while the saver copies it or the disk
+ * keeps syncing its parts. That delay is no fault of the disk. J may be NULL. Any thread. */
 bool journal_is_saving(const struct journal *j);
+
+/* Whether the saver advances in a long step, such as the copy of a huge element. It may hold the lock
+ * of a stripe. J may be NULL. Any thread. */
+bool journal_is_copying(const struct journal *j);
 
 /* The bytes by which the log of the present items can still grow. The thread has joined the store. */
 uint64_t journal_space_needed(struct journal *j);

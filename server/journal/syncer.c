@@ -9,9 +9,6 @@
 /* Dropping pages has a price per call. */
 #define FORGET_BYTES ((uint64_t)4 << 20)
 
-/* While a value is saved, a sync begins at least once a second, and may take as long again. */
-#define SAVING_US (2 * SECOND_US)
-
 /* A sync also comes after so many bytes, so that the kernel never has much to write at once. */
 static uint64_t
 sync_bytes(const struct journal *j)

@@ -404,14 +404,8 @@ show_progress(struct worker *w)
 	membership_show_life(w);
 	if (w->server->users != NULL)
 		cluster_users_note_busy(w->server->users);
-	if (!load_relaxed(&w->cluster->tick) || monotonic_ms() - w->busy.since < LONG_TURN_MS)
-		return;
-	for (uint32_t i = 0; i < w->server->worker_count; i++) {
-		struct worker *other = w->server->workers[i];
-
-		if (load_relaxed(&other->pulse.missed) < BUSY_TURN_MS / 1000)
-			vouch(other);
-	}
+	if (load_relaxed(&w->cluster->tick) && monotonic_ms() - w->busy.since >= LONG_TURN_MS)
+		busy_vouch_for_all(w->server);
 }
 
 static const struct cluster_hooks cluster_hooks = {

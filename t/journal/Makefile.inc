@@ -44,6 +44,6 @@ t_journal_test_threads_SOURCES = t/journal/test_threads.c $(JOURNAL_RIG)
 t_journal_test_threads_LDADD = $(LIBS_JOURNAL)
 t_fuzz_fuzz_journal_SOURCES = t/fuzz/fuzz_journal.c $(JOURNAL_RIG)
 
-SCRIPT_TESTS += t/journal/restart.py t/journal/structures.py
+SCRIPT_TESTS += t/journal/busy_saver.py t/journal/restart.py t/journal/structures.py
 SCRIPT_TESTS += t/journal/durable.py t/journal/losses.py t/journal/retain.py t/journal/unpacked.py
 EXTRA_DIST += t/journal/format1 t/journal/format2 t/journal/slow_read.c

@@ -66,6 +66,7 @@ EXTRA_DIST += \
 	t/lib/slow_links.py \
 	t/lib/slow_reads.c \
 	t/lib/slow_stderr.c \
+	t/lib/slow_saver.c \
 	t/lib/slow_sums.c \
 	t/lib/source_address.c \
 	t/lib/story_runner.py \
