@@ -331,7 +331,8 @@ end_resync(struct world *w, struct range *range, unsigned index)
 
 	TRACE(w, "%c%u is current in range %u", 'A' + from->region, range->replica->id, index);
 	range->resync_ends = 0;
-	if (RULE(RAISE_RESYNC))
+	/* START_MARGIN is for primaries of earlier releases, so its test has such a primary. */
+	if (RULE(RAISE_RESYNC) && RULE(START_MARGIN))
 		range->replica->last = later(range->replica->last, from->last);
 	begin_anew(w, range->replica, index);
 	for (unsigned key = index; key < KEYS; key += RANGES)
