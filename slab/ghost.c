@@ -318,12 +318,12 @@ table_shrink(struct quota_slot *s, uint64_t entries)
 }
 
 /* The tables are charged to the limit (budget.h), and can grow faster than pages are evicted. So they
- * wait for the pages of their last growth. */
+ * wait while more than one of those pages is outstanding. */
 void
 ghost_grow(struct store *st)
 {
 	ASSERT(lock_is_held(&st->grow_lock));
-	if (load_relaxed(&st->pages_charged) > 0 && page_pool_excess(st) > 0)
+	if (load_relaxed(&st->pages_charged) > 0 && page_pool_excess(st) > 1)
 		return;
 	for (unsigned slot = 0; slot < st->nslots; slot++) {
 		struct quota_slot *s = &st->slots[slot];
