@@ -77,16 +77,22 @@ stub_of(struct stub *stub, const struct store_key *key, const struct store_view 
 
 /* ---------------------------------------------------------------- counting */
 
+/* The default pool counts in a cache line that each move writes anyway. */
+static uint64_t *
+counter_of(const struct store *st, unsigned slot)
+{
+	return slot == 0 ? &st->flash.totals->items : &st->flash.totals->items_in[slot];
+}
+
 void
 stub_count(const struct store *st, struct item *it, int sign)
 {
 	const struct flash_place place = stub_place(item_value(it));
 	struct flash_totals *totals = st->flash.totals;
 
-	(void)add_relaxed(&totals->items, (uint64_t)sign);
+	(void)add_relaxed(counter_of(st, queue_class(st, it)->slot), (uint64_t)sign);
 	(void)add_relaxed(&totals->bytes, (uint64_t)sign * place.size);
 	(void)add_relaxed(&totals->bytes_in[place.file], (uint64_t)sign * place.size);
-	(void)add_relaxed(&totals->items_in[queue_class(st, it)->slot], (uint64_t)sign);
 }
 
 void
@@ -106,10 +112,11 @@ struct store_flash_stats
 store_flash_stats(const struct store *st)
 {
 	const struct flash_totals *totals = st->flash.totals;
-	struct store_flash_stats stats = {.items = load_relaxed(&totals->items),
-	    .bytes = load_relaxed(&totals->bytes),
-	    .moves = load_relaxed(&totals->moves)};
+	struct store_flash_stats stats = {
+	    .bytes = load_relaxed(&totals->bytes), .moves = load_relaxed(&totals->moves)};
 
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		stats.items += store_stubs_in(st, slot);
 	for (unsigned reason = 0; reason < FLASH_EVICTIONS; reason++)
 		stats.evictions[reason] = load_relaxed(&totals->evictions[reason]);
 	return stats;
@@ -118,7 +125,7 @@ store_flash_stats(const struct store *st)
 uint64_t
 store_stubs_in(const struct store *st, unsigned slot)
 {
-	return load_relaxed(&st->flash.totals->items_in[slot]);
+	return load_relaxed(counter_of(st, slot));
 }
 
 uint64_t
