@@ -318,19 +318,21 @@ table_shrink(struct quota_slot *s, uint64_t entries)
 }
 
 /* The tables are charged to the limit (budget.h), and can grow faster than pages are evicted. So they
- * wait while more than one of those pages is outstanding. */
+ * wait for the pages of their last growth. */
 void
 ghost_grow(struct store *st)
 {
+	const bool waits = load_relaxed(&st->pages_charged) > 0 && page_pool_excess(st) > 0;
+
 	ASSERT(lock_is_held(&st->grow_lock));
-	if (load_relaxed(&st->pages_charged) > 0 && page_pool_excess(st) > 1)
-		return;
 	for (unsigned slot = 0; slot < st->nslots; slot++) {
 		struct quota_slot *s = &st->slots[slot];
 		const uint64_t entries = entries_wanted(st, slot);
 
 		if (st->nslots > 1)
 			table_shrink(s, entries);
+		if (waits)
+			continue;
 		if (load_relaxed(&st->limit_kept) || slot_is_capped(s))
 			table_grow(s, entries);
 		else if (load_relaxed(&st->pages_held) > load_relaxed(&st->pages_limit) / 2)

@@ -26,6 +26,8 @@
 #define TURNS_EACH 32u
 #define TURNS_ALL  1024u
 
+#define SETTLE_ROUNDS 256u
+
 static struct rig rig;
 static unsigned turns;
 static uint64_t now_ns = SECOND_NS, maintenance_ms;
@@ -77,6 +79,16 @@ work_in_background(void)
 	store_thread_pause();
 }
 
+/* A run lasts less than a second, which is too short for the ghost table to reach its size. */
+static void
+settle(void)
+{
+	for (unsigned round = 0; round < SETTLE_ROUNDS; round++) {
+		maintenance_ms = 0;
+		work_in_background();
+	}
+}
+
 static void
 record_turn(unsigned id)
 {
@@ -103,6 +115,8 @@ worker_main(void *baton)
 			store_thread_join();
 			store_thread_pause();
 		}
+		if (turn == warm - turns && id == 0)
+			settle();
 		if (turn == warm + turns)
 			recording.traces[id].warm = recording.traces[id].count;
 		if (turn < warm)

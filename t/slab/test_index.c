@@ -325,7 +325,7 @@ ghosts_wait_for_charged_pages(void **state)
 	(void)state;
 	st->items = 100000;
 	st->limit_kept = true;
-	st->pages_charged = 2;
+	st->pages_charged = 1;
 	st->pages_held = st->pages_limit;
 	lock_take(&st->grow_lock);
 	ghost_grow(st);
