@@ -191,7 +191,8 @@ on_saver_progress(void *journal)
 	if (now - j->saver.copying_since < LONG_STEP_US)
 		return;
 	store_relaxed(&j->copying_until, now + LONG_STEP_US);
-	store_relaxed(&j->saving_until, now + SAVING_US);
+	if (j->saver.source != NULL && !j->saver.source->is_for_snapshot)
+		store_relaxed(&j->saving_until, now + SAVING_US);
 }
 
 /* A batch thread never preempts a worker when it wakes up. A lower priority would be worse: the

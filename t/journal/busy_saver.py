@@ -25,7 +25,7 @@ def a_worker_that_waits_for_the_saver_keeps_its_lease():
         Path(os.environ["SLOW_SAVERS"], str(primary.pid)).touch()
         longest = 0
         with Resp(primary.port) as writer, Resp(primary.port) as reader, concurrent.futures.ThreadPoolExecutor() as pool:
-            push = pool.submit(writer.call, "RPUSH", "k", b"x" * (20 << 20))
+            push = pool.submit(writer.call, "RPUSH", "k", b"x" * (10 << 20))
             while not push.done():
                 begun = time.monotonic()
                 assert (reply := reader.call("LLEN", "k")) in (0, 1), reply

@@ -1,5 +1,5 @@
 /* t/lib/slow_saver.c: for LD_PRELOAD. If the file $SLOW_SAVERS/PID exists, each step of a long copy
- * in the journal's saver takes 0.2 s. */
+ * in the journal's saver takes 0.4 s. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +23,7 @@ void *
 memcpy(void *to, const void *from, size_t n)
 {
 	if (n == STEP && is_slow())
-		(void)usleep(200000);
+		(void)usleep(400000);
 	return memmove(to, from, n);
 }
 
