@@ -39,7 +39,8 @@ class Nodes(durable_nodes.Nodes):
         self.wait_durable()
         return self.identity()
 
-    def expect_recovery(self, identity):
+    def expect_recovery(self, identity, outdated=()):
+        """Only the OUTDATED nodes may have set their journals aside."""
         self.expect_warm()
         assert self.identity() == identity
-        assert not [name for node in self.running() for name in os.listdir(self.data_dir(node)) if name.startswith("set-aside")]
+        assert not [name for node in self.running() if node not in outdated for name in os.listdir(self.data_dir(node)) if name.startswith("set-aside")]

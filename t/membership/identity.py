@@ -140,7 +140,9 @@ def votes_survive(has_etcd):
             voting.stop(node)
             cluster.mount(node)
             voting.start(node)
-        cluster.expect_recovery(real)
+        # Two volumes have all items, so the last node may have caught up and served without its own.
+        cluster.expect_warm()
+        cluster.expect_recovery(real, outdated=[node] if "the journal is outdated" in node.output() else [])
 
 
 def etcd_was_empty_too(count):

@@ -311,11 +311,11 @@ def a_full_node_admits_each_write():
         assert c.call("DBSIZE") == 3 + replies.count(1)
         adding = "APPEND", "new", "x" * 20000
         testlib.wait_for(lambda: all(isinstance(c.call(*adding), Error) for _ in range(20)), "a full node")
-        replies = c.pipeline([adding, ("DEL", "a"), adding, ("HSET", "job", "state", 2), ("GET", "b"), ("DEL", "b")])
-        assert [reply.split()[0] if isinstance(reply, Error) else reply for reply in replies] == ["OOM", 1, "OOM", 0, b"1", 1], replies
         update = [("MULTI",), ("HINCRBY", "job", "state", 1), ("EXEC",)]
         # With a quarter of the reserve in use, the node stays full.
-        assert c.pipeline([*update[:2], *(("SET", "more%d" % n, adding[2]) for n in range(250)), ("EXEC",)])[-1][0] == 3
+        assert c.pipeline([*update[:2], *(("SET", "more%d" % n, adding[2]) for n in range(250)), ("EXEC",)])[-1][0] == 2
+        replies = c.pipeline([adding, ("DEL", "a"), adding, ("HSET", "job", "state", 3), ("GET", "b"), ("DEL", "b")])
+        assert [reply.split()[0] if isinstance(reply, Error) else reply for reply in replies] == ["OOM", 1, "OOM", 0, b"1", 1], replies
         disk = disk_of(cluster, cluster.nodes[0])
         before = disk.syncs()
         replies = c.pipeline([*update, ("MULTI",), adding[:2] + ("x",), ("DEL", "job"), ("EXEC",)] * 100)
