@@ -100,7 +100,9 @@ def racing_writes():
         with Nodes(3, ["--peer-timeout=10000", *options]) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
             writer = pool.submit(write_and_delete, cluster, done)
             try:
-                for _ in range(40):
+                for tries in range(400):
+                    if tries >= 40 and changes > 2:
+                        break
                     status, text = ringctl(cluster, "databases", "ungroup" if changes % 2 else "group", DB)
                     assert status == 0 or "nothing was changed: database %d is not empty" % DB in text, text
                     changes += status == 0
