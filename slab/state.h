@@ -174,7 +174,7 @@ struct largest_item {
 
 /* All atomic. See slab/flash. */
 struct flash_totals {
-	uint64_t items, bytes, moves;
+	uint64_t default_items, bytes, moves; /* the first takes the place of items_in[0] */
 	uint64_t bytes_in[FLASH_FILES_MAX];
 	uint64_t ids[FLASH_FILES_MAX]; /* of the files; see store_flash_attach */
 	uint64_t items_in[QUOTA_SLOTS];

@@ -81,7 +81,7 @@ stub_of(struct stub *stub, const struct store_key *key, const struct store_view 
 static uint64_t *
 counter_of(const struct store *st, unsigned slot)
 {
-	return slot == 0 ? &st->flash.totals->items : &st->flash.totals->items_in[slot];
+	return slot == 0 ? &st->flash.totals->default_items : &st->flash.totals->items_in[slot];
 }
 
 void
