@@ -16,17 +16,14 @@
 #include "server/forward/impl.h"
 #include "server/forward/locked.h"
 #include "server/forward/request.h"
-#include "server/journal/kept.h"
-#include "server/replicate/admission.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/prospect.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/restate.h"
 #include "server/replicate/wait.h"
+#include "server/replicate/wait_disk.h"
 #include "server/replicate/wins.h"
 #include "server/settings/settings.h"
-
-#define COPY_WAIT_MS 60000u /* the longest wait for a large value */
 
 /* A reply that waits for replicas or the disk, in the worker's list SYNCING. */
 struct sync_hold {
@@ -593,11 +590,7 @@ is_overdue(struct worker *w, struct sync_hold *h, uint64_t waited)
 	send_heartbeat(h, waited, s->peer_timeout / 4);
 	if (waited < MAX(s->failover_wait, replicate_hold_limit(w)))
 		return false;
-	if (waited >= COPY_WAIT_MS)
-		return true;
-	if (journal_is_saving(w->server->journal) && !commit_is_synced(w, h->position))
-		return false;
-	return !admission_allows_copy(w->cluster->replicate, h->wait.end);
+	return !wait_disk_allows_large(w, waited, h->position, h->wait.end);
 }
 
 /* Finishes H if its result is known. */

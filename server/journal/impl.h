@@ -30,9 +30,6 @@
 
 #define SECOND_US UINT64_C(1000000)
 
-/* While a value is saved, a sync begins at least once a second, and may take as long again. */
-#define SAVING_US (2 * SECOND_US)
-
 static inline uint64_t
 place_of(uint32_t segment, uint32_t offset)
 {
@@ -172,7 +169,6 @@ struct saver {
 	uint64_t empty_check_at;
 
 	bool is_busy, is_snapshots_turn;
-	uint64_t copying_since; /* the first report of progress in this step, or 0 */
 
 	/* For journal_watch_lag. */
 	uint64_t lag_checked_at;
@@ -253,8 +249,7 @@ struct journal {
 	uint64_t on_disk;           /* synced.position */
 	uint64_t overdue;           /* writes are not admitted while SAFE is below this */
 	struct stall stall;
-	uint64_t saving_until;  /* see journal_is_saving */
-	uint64_t copying_until; /* see journal_is_copying */
+	uint64_t saving_until, copying_until; /* see kept.h */
 	uint64_t disk_bytes, segment_count, dropped_segments, skipped_values, snapshot_percent;
 
 	/* Each belongs to the thread that calls its step function. */

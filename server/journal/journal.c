@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/progress.h"
 #include "server/journal/impl.h"
+#include "server/journal/kept.h"
 #include "server/journal/mixture.h"
 
 #define SEGMENT_SIZE_MIN  (UINT32_C(2) << 20)
@@ -180,15 +181,18 @@ syncer_main(void *arg)
 	return NULL;
 }
 
+/* The saver's first report of progress in its present step, or 0. */
+static _Thread_local uint64_t copying_since;
+
 static void
 on_saver_progress(void *journal)
 {
 	struct journal *j = journal;
 	const uint64_t now = journal_now(j);
 
-	if (j->saver.copying_since == 0)
-		j->saver.copying_since = now;
-	if (now - j->saver.copying_since < LONG_STEP_US)
+	if (copying_since == 0)
+		copying_since = now;
+	if (now - copying_since < LONG_STEP_US)
 		return;
 	store_relaxed(&j->copying_until, now + LONG_STEP_US);
 	if (j->saver.source != NULL && !j->saver.source->is_for_snapshot)
@@ -206,7 +210,7 @@ saver_main(void *arg)
 	store_thread_join();
 	progress_listen(on_saver_progress, j);
 	while (!is_stopping(j)) {
-		j->saver.copying_since = 0;
+		copying_since = 0;
 		if (saver_step(j)) {
 			store_thread_quiescent();
 			continue;

@@ -11,6 +11,9 @@
 
 struct journal;
 
+/* While a value is saved, a sync begins at least once a second, and may take as long again. */
+#define SAVING_US UINT64_C(2000000)
+
 /* False if J is NULL, or logs only keys. */
 bool journal_keeps_values(const struct journal *j);
 

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "server/journal/impl.h"
+#include "server/journal/kept.h"
 #include "server/journal/unsynced.h"
 
 /* Dropping pages has a price per call. */

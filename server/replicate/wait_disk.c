@@ -4,9 +4,12 @@
 #include "server/core/worker.h"
 #include "server/journal/kept.h"
 #include "server/link/cluster.h"
+#include "server/replicate/admission.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 #include "server/settings/settings.h"
+
+#define COPY_WAIT_MS 60000u /* the longest wait for a large value */
 
 bool
 wait_disk_matters(const struct worker *w)
@@ -64,4 +67,14 @@ wait_disk_is_over(struct worker *w, struct wait_disk *d, unsigned flags, unsigne
 	if (d->state == WAIT_DISK_SYNCING && journal_has_kept(w->server->journal, d->position))
 		d->state = WAIT_DISK_SYNCED;
 	return d->state >= WAIT_DISK_SYNCED;
+}
+
+bool
+wait_disk_allows_large(struct worker *w, uint64_t waited, uint64_t logged, uint64_t end)
+{
+	if (waited >= COPY_WAIT_MS)
+		return false;
+	if (journal_is_saving(w->server->journal) && !commit_is_synced(w, logged))
+		return true;
+	return admission_allows_copy(w->cluster->replicate, end);
 }

@@ -1,4 +1,4 @@
-/* server/replicate/wait_disk.h: a node's own part in a wait for disks (WAITAOF).
+/* server/replicate/wait_disk.h: a node's own part in a wait for disks: WAITAOF, and large durable writes.
  *
  * A cache's ACKs say nothing of disks, and write tracking forgets what replicas have in memory. So
  * replicas are confirmed by a barrier: after the replication, every node with keys syncs its journal.
@@ -36,5 +36,9 @@ bool wait_disk_matters(const struct worker *w);
 
 /* How many eligible replicas each key has, at the least. */
 unsigned wait_disk_replicas(const struct worker *w);
+
+/* Whether a durable write that has WAITED so many milliseconds gets more time, because a large value is
+ * on its way to the disks. LOGGED is the write's commit_position, and END its position in the backlog. */
+bool wait_disk_allows_large(struct worker *w, uint64_t waited, uint64_t logged, uint64_t end);
 
 #endif
