@@ -207,6 +207,20 @@ may_fail_over(struct whole *a, const struct whole_node *n)
 	return votes_figures(n->cluster).lease_us * 1000 < n->cluster->lease / 4;
 }
 
+/* Whether a voter has accepted a topology that takes keys from the node INDEX, and awaits the
+ * decision. If another voter fails now, the rest must assume that it has accepted too. */
+static bool
+is_voted_out(const struct whole *a, unsigned index)
+{
+	for (unsigned i = 0; i < a->options.count; i++) {
+		const struct voter *v = &a->nodes[i].keeper.agreement.voter;
+
+		if (v->vote.proposal != NULL && map_set_has(&v->losers, index))
+			return true;
+	}
+	return false;
+}
+
 /* Whether all nodes are ready, and own keys by the same topology. */
 static bool
 is_calm(struct whole *a)
@@ -220,6 +234,7 @@ is_calm(struct whole *a)
 		if (!n->ready || (a->options.replicas > 0 && !votes_rule(n->cluster)) ||
 		    topology_epoch(t) != topology_epoch(first) ||
 		    topology_count(t) != a->options.count || !topology_node(t, i)->eligible ||
+		    is_voted_out(a, i) ||
 		    (a->options.durable &&
 			(topology_replaced(t) > 0 || n->cluster->thread->settle.lost ||
 			    replicate_has_refused(n->cluster->replicate) || may_fail_over(a, n))) ||
