@@ -170,6 +170,7 @@ struct agreement {
 	struct agreement_peer peers[TOPOLOGY_NODES_MAX]; /* in any order; node 0 = nobody */
 
 	struct agreement_failover failover;
+	struct grace_heirs heirs;
 	uint64_t graces;                      /* how many grace periods this node has begun */
 	uint64_t refused_at, retry_at;        /* see durable_rest */
 	uint64_t blocked_since, blocked_last; /* when durable.h first and last refused a failover */

@@ -1,6 +1,8 @@
 /* cluster/agreement/grace.c: see grace.h. */
 #include "cluster/agreement/grace.h"
 
+#include <string.h>
+
 #include "cluster/agreement/ballots.h"
 #include "cluster/agreement/lease_news.h"
 #include "cluster/arcs.h"
@@ -156,45 +158,57 @@ is_back(struct agreement *a, unsigned index, uint64_t now)
 	    now > peer->stalled + a->options.lease && peer->heard > peer->ended + a->options.lease;
 }
 
-/* Whether a range with these HOLDERS has a replica that is up but cannot take it over. If all its
- * replicas are down, the range gets an empty primary at once. */
-static bool
-has_unfit_replica(struct agreement *a, const uint16_t *holders, unsigned count,
-    const struct map_set *failing, uint64_t now)
+/* Notes who would take over a range with these HOLDERS. */
+static void
+add_heirs(struct grace_heirs *h, const struct topology *t, const uint16_t *holders, unsigned count)
 {
-	bool unfit = false;
-
-	for (unsigned i = 1; i < count; i++) {
-		if (map_set_has(failing, holders[i]))
-			continue;
-		if (topology_node(a->voter.vote.map->topology, holders[i])->eligible)
-			return !can_replace(a, holders[i], holders[0], now);
-		/* See rescue_orphans in next_map.c. */
-		if (is_back(a, holders[i], now))
-			unfit |=
-			    now < a->plan_pause || !can_replace(a, holders[i], holders[0], now);
-	}
-	return unfit;
+	for (unsigned i = 1; i < count; i++)
+		if (!map_set_has(&h->failing, holders[i]) &&
+		    topology_node(t, holders[i])->eligible) {
+			map_set_add(&h->of[holders[0]].eligible, holders[i]);
+			return;
+		}
+	for (unsigned i = 1; i < count; i++)
+		if (!map_set_has(&h->failing, holders[i]))
+			map_set_add(&h->of[holders[0]].failed_over, holders[i]);
 }
 
-/* Returns the nodes of FAILING whose items a running replica would drop. */
-static struct map_set
-find_endangered(struct agreement *a, const struct map_set *failing, uint64_t now)
+static void
+find_heirs(struct grace_heirs *h, const struct map *map, const struct map_set *failing)
 {
-	const struct topology *t = a->voter.vote.map->topology;
+	const struct topology *t = map->topology;
 	struct arcs arcs = arcs_of(t, t);
-	struct map_set found = {{0}};
 
+	if (h->digest == map->digest && memcmp(&h->failing, failing, sizeof(*failing)) == 0)
+		return;
+	h->digest = map->digest;
+	h->failing = *failing;
+	memset(h->of, 0, topology_count(t) * sizeof(h->of[0]));
 	while (arcs_next(&arcs)) {
 		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 		unsigned n =
 		    topology_holders(t, (uint32_t)arcs.begin, holders, TOPOLOGY_HOLDERS_MAX);
 
-		if (n > 0 && map_set_has(failing, holders[0]) && !map_set_has(&found, holders[0]) &&
-		    has_unfit_replica(a, holders, n, failing, now))
-			map_set_add(&found, holders[0]);
+		if (n > 0 && map_set_has(failing, holders[0]))
+			add_heirs(h, t, holders, n);
 	}
-	return found;
+}
+
+/* Whether a range of PRIMARY has a replica that is up but cannot take it over. If all its replicas
+ * are down, the range gets an empty primary at once. */
+static bool
+has_unfit_heir(struct agreement *a, unsigned primary, uint64_t now)
+{
+	for (unsigned i = 0; i < topology_count(a->voter.vote.map->topology); i++) {
+		if (map_set_has(&a->heirs.of[primary].eligible, i) &&
+		    !can_replace(a, i, primary, now))
+			return true;
+		/* See rescue_orphans in next_map.c. */
+		if (map_set_has(&a->heirs.of[primary].failed_over, i) && is_back(a, i, now) &&
+		    (now < a->plan_pause || !can_replace(a, i, primary, now)))
+			return true;
+	}
+	return false;
 }
 
 /* ---------------------------------------------------------------- the grace period */
@@ -223,7 +237,6 @@ bool
 grace_delays(struct agreement *a, const struct map_set *failing, uint64_t now)
 {
 	const size_t count = topology_count(a->voter.vote.map->topology);
-	struct map_set endangered;
 	bool any = false, delays = false;
 
 	for (unsigned i = 0; i < count; i++) {
@@ -233,9 +246,9 @@ grace_delays(struct agreement *a, const struct map_set *failing, uint64_t now)
 	}
 	if (!any || a->options.grace == 0 || durable_rules(a) || has_old_member(a->voter.vote.map))
 		return false;
-	endangered = find_endangered(a, failing, now);
+	find_heirs(&a->heirs, a->voter.vote.map, failing);
 	for (unsigned i = 0; i < count; i++)
-		if (map_set_has(&endangered, i))
+		if (map_set_has(failing, i) && has_unfit_heir(a, i, now))
 			delays |= has_time_left(a, &peer_at(a, i)->grace, now);
 	return delays;
 }

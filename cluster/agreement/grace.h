@@ -36,6 +36,18 @@ struct grace_peer {
 	uint64_t began, last; /* when the peer's failover was first and last found to drop items */
 };
 
+/* Who would take over the ranges of the primaries FAILING in the map with DIGEST. A voter needs that
+ * in every tick of a grace period, and a walk over the ring of a large cluster takes milliseconds. */
+struct grace_heirs {
+	uint64_t digest;
+	struct map_set failing;
+	struct {
+		struct map_set eligible; /* the first eligible replica of each range */
+		struct map_set
+		    failed_over; /* the replicas of the ranges that have no eligible one */
+	} of[TOPOLOGY_NODES_MAX];
+};
+
 /* Adds this node's report to M, a VOTE_LEASE or VOTE_GONE. The sender's own bit means FENCED. */
 void grace_report(struct agreement *a, struct vote_message *m, uint64_t now);
 

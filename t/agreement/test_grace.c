@@ -183,6 +183,20 @@ two_silent_nodes_share_one_period(void **state)
 	assert_false(has_keys(THIRD));
 }
 
+static void
+a_later_silent_node_gets_its_own_period(void **state)
+{
+	(void)state;
+	map_set_add(&all.nodes[REPLICA].lacks, THIRD);
+	fall_behind(REPLICA);
+	assembly_kill(&all, PRIMARY);
+	keeps_keys_for(2000);
+	assembly_kill(&all, THIRD);
+	keeps_keys_for(GRACE_MS);
+	fails_over_within(FAILOVER_MS);
+	assert_false(has_keys(THIRD));
+}
+
 /* A node asks for its keys back while the primary that has them is silent. */
 static void
 a_failback_needs_the_silent_primary(void **state)
@@ -217,6 +231,7 @@ main(void)
 	    CASE(a_vote_waits_too, 3, false),
 	    CASE(a_crash_of_another_node_ends_the_wait, 5, false),
 	    CASE(two_silent_nodes_share_one_period, 5, false),
+	    CASE(a_later_silent_node_gets_its_own_period, 5, false),
 	    CASE(a_failback_needs_the_silent_primary, 5, false),
 	};
 
