@@ -63,7 +63,7 @@ struct complete_view {
 	struct map_set up;
 	/* LACKS covers all ranks. RANK is 0 if the node learns only as a stand-in. */
 	const struct holder_report *reports[TOPOLOGY_NODES_MAX];
-	bool job_ran, job_runs; /* in the present map, and in the next */
+	bool job_ran, job_runs; /* map_job_has_learners of the present map, and the next */
 };
 
 /* Whether TO keeps every write that was confirmed up to FROM. In each range,

@@ -111,7 +111,7 @@ allows_without(struct agreement *a, const struct topology *next, bool job_runs,
 {
 	const struct topology *t = present(a);
 	struct complete_view view = {
-	    .job_ran = a->voter.vote.map->job.state == MAP_JOB_RUNS, .job_runs = job_runs};
+	    .job_ran = map_job_has_learners(&a->voter.vote.map->job), .job_runs = job_runs};
 
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		if (is_up(a, i, now) && !map_set_has(silent, i))
@@ -152,7 +152,8 @@ allows_nodes_without(struct agreement *a, const struct topology_node *nodes,
 	if (topology_with_nodes(&next, present(a), nodes, topology_epoch(present(a))) !=
 	    TOPOLOGY_OK)
 		return false;
-	allows = allows_without(a, next, a->voter.vote.map->job.state == MAP_JOB_RUNS, silent, now);
+	allows =
+	    allows_without(a, next, map_job_has_learners(&a->voter.vote.map->job), silent, now);
 	topology_free(&next);
 	return allows;
 }

@@ -36,7 +36,7 @@ void durable_announce(struct agreement *a);
 bool durable_is_wanted(struct agreement *a, uint64_t now);
 
 /* Whether NEXT, or the present topology with NODES, may follow the newest map. Always true in a
- * cache. JOB_RUNS: the next map has a job. */
+ * cache. JOB_RUNS: map_job_has_learners of the next map. */
 bool durable_allows(struct agreement *a, const struct topology *next, bool job_runs, uint64_t now);
 bool durable_allows_nodes(struct agreement *a, const struct topology_node *nodes, uint64_t now);
 

@@ -38,6 +38,7 @@ make(struct agreement *a, const struct map *request)
 
 	form.history = present->history != 0 ? present->history : durable_history(a);
 	form.job = present->job;
+	form.job.only_pins = false; /* no voter has checked the holders of this map */
 	if (a->authority.id != AUTHORITY_NONE &&
 	    (map_authority(present) != 0 || present->voter_count == 0)) {
 		form.voter_count = 1;

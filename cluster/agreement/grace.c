@@ -61,7 +61,7 @@ has_regular_ranges(struct agreement *a)
 {
 	const struct topology *t = a->voter.vote.map->topology;
 	const enum regular_ranges least =
-	    a->voter.vote.map->job.state == MAP_JOB_RUNS ? REGULAR_COMPLETE : REGULAR_UNPROVEN;
+	    map_job_has_learners(&a->voter.vote.map->job) ? REGULAR_COMPLETE : REGULAR_UNPROVEN;
 	unsigned self;
 
 	return topology_find_id(t, a->options.node, &self) &&

@@ -17,6 +17,8 @@ struct map_head {
 	uint32_t state, goal;
 };
 
+#define STATE_ONLY_PINS 0x100u
+
 static_assert(sizeof(struct map_head) == MAP_HEAD, "layout");
 static_assert(sizeof(struct map_voter) == 16, "layout");
 
@@ -74,7 +76,10 @@ static enum topology_status
 read_job(struct map *m, const struct map_head *head, struct slice text)
 {
 	m->job.id = le64toh(head->job);
-	m->job.state = le32toh(head->state);
+	m->job.state = le32toh(head->state) & ~STATE_ONLY_PINS;
+	m->job.only_pins = le32toh(head->state) & STATE_ONLY_PINS;
+	if (m->job.only_pins && m->job.state != MAP_JOB_RUNS)
+		return TOPOLOGY_BAD_BYTES;
 	if (m->job.state >= MAP_JOB_STATES || m->job.id > TOPOLOGY_EPOCH_MAX ||
 	    (m->job.id == 0) != (m->job.state == MAP_JOB_NONE) ||
 	    (text.len > 0) != (m->job.state == MAP_JOB_RUNS) || text.len >= MAP_GOAL_MAX)
@@ -143,7 +148,7 @@ map_new(struct map **m, const struct topology *t, const struct map *form)
 	    .voters = htole32(form->voter_count),
 	    .text = htole32((uint32_t)text.len),
 	    .job = htole64(form->job.id),
-	    .state = htole32(form->job.state),
+	    .state = htole32(form->job.state | (form->job.only_pins ? STATE_ONLY_PINS : 0)),
 	    .goal = htole32((uint32_t)goal.len)};
 	char *bytes, *p;
 	enum topology_status status;

@@ -19,6 +19,8 @@
  *	 |       |      | size |   |state| size | of each voter   | topology  | of each node  | goal    |
  *	 +-------+------+------+---+-----+------+- - - - - - - - -+- - - - - -+- - - - - - - -+- - - - -+
  *
+ * Bit 8 of the job's state is ONLY_PINS. Releases before 0.6.0 reject such a map, as they reject pins.
+ *
  * A map does not change once it is made: any thread reads it.
  */
 #ifndef CLUSTER_AGREEMENT_MAP_H
@@ -51,7 +53,16 @@ struct map_job {
 	uint64_t id; /* the epoch with which it began */
 	enum map_job_state state;
 	struct topology *goal; /* the list that it ends with; NULL unless it runs */
+	bool only_pins;        /* it runs in a durable cluster, and changes nothing but pins */
 };
+
+/* Whether a regular holder can be a learner (complete.h). The next holder of a pin (pins.h) copies
+ * its range as a stand-in. */
+static inline bool
+map_job_has_learners(const struct map_job *job)
+{
+	return job->state == MAP_JOB_RUNS && !job->only_pins;
+}
 
 /* In place of an incarnation: why a node owns nothing that has had no keys as the process that it is. A node that has lost them bears the
  * incarnation that had them. */

@@ -318,7 +318,7 @@ job_is_safe(struct agreement *a, bool cancels, uint64_t now)
 		job_cancel(a->voter.vote.map, &next, &form);
 	else
 		(void)job_next(a->voter.vote.map, &next, &form);
-	safe = next != NULL && durable_allows(a, next, form.job.state == MAP_JOB_RUNS, now);
+	safe = next != NULL && durable_allows(a, next, map_job_has_learners(&form.job), now);
 	topology_free(&next);
 	return safe;
 }
@@ -418,7 +418,7 @@ wish_is_due(struct agreement *a, const struct draft *d, uint64_t now)
 	    !agreement_suits(a->wish->job.goal, a->decides != AUTHORITY_NONE))
 		return false;
 	if (a->wish->job.state != MAP_JOB_CANCELLED)
-		return durable_allows(a, a->wish->topology, job->state == MAP_JOB_RUNS, now);
+		return durable_allows(a, a->wish->topology, map_job_has_learners(job), now);
 	return job->state == MAP_JOB_RUNS && job->id == a->wish->job.id &&
 	    (!d->durable || job_is_safe(a, true, now));
 }
@@ -435,6 +435,9 @@ follow_wish(const struct agreement *a, struct map *form, struct topology **made)
 	if (a->wish->job.state == MAP_JOB_RUNS) {
 		form->job = a->wish->job;
 		form->job.id = map->job.state == MAP_JOB_RUNS ? id : form->job.id;
+		form->job.only_pins = durable_rules(a) && !map_job_has_learners(&map->job) &&
+		    job_is_reached(a->wish->topology, form->job.goal) &&
+		    !topology_same_pins(a->wish->topology, form->job.goal);
 		return true;
 	}
 	if (map->job.state != MAP_JOB_RUNS)

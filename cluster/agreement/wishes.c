@@ -80,8 +80,10 @@ agreement_begin_job(struct agreement *a, const struct topology *goal, bool retur
 
 	if (id == map_epoch(a->voter.vote.map) + 1)
 		wish_for_job(a,
-		    (struct map_job){id, MAP_JOB_RUNS, (struct topology *)(uintptr_t)goal}, returns,
-		    now);
+		    (struct map_job){.id = id,
+			.state = MAP_JOB_RUNS,
+			.goal = (struct topology *)(uintptr_t)goal},
+		    returns, now);
 }
 
 void

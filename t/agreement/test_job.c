@@ -160,7 +160,8 @@ set_goal(struct cluster *c, struct topology *goal)
 	struct map form = *c->map;
 	struct topology *same;
 
-	form.job = (struct map_job){topology_epoch(goal), MAP_JOB_RUNS, goal};
+	form.job =
+	    (struct map_job){.id = topology_epoch(goal), .state = MAP_JOB_RUNS, .goal = goal};
 	cr_assert_eq(topology_renew(&same, c->map->topology, map_epoch(c->map) + 1), TOPOLOGY_OK);
 	turn_to(c, same, &form);
 }
@@ -366,7 +367,7 @@ Test(job, drains_a_re_replicated_node_first)
 {
 	const struct topology_options options = {
 	    .cluster = SLICE_LITERAL("test"), .epoch = 1, .points = 20, .replicas = 1};
-	struct map map = {.job = {1, MAP_JOB_RUNS, NULL}}, form;
+	struct map map = {.job = {.id = 1, .state = MAP_JOB_RUNS}}, form;
 	struct topology *next;
 
 	cr_assert_eq(topology_parse(&map.topology, &options, SLICE_LITERAL("a=x:1,b=x:2,c=x:3+")),
@@ -392,7 +393,8 @@ Test(job, leaves_marks_alone)
 
 	form.incarnations[1] = MAP_MARKED;
 	form.incarnations[2] = 100;
-	form.job = (struct map_job){1, MAP_JOB_RUNS, list_of("a=x:1,b=x:2,d=x:4,e=x:5", 1)};
+	form.job = (struct map_job){
+	    .id = 1, .state = MAP_JOB_RUNS, .goal = list_of("a=x:1,b=x:2,d=x:4,e=x:5", 1)};
 	cr_assert_eq(map_new(&map, map->topology, &form), TOPOLOGY_OK);
 	while (map->job.state == MAP_JOB_RUNS) {
 		maps_keep(map);
@@ -473,8 +475,9 @@ Test(job, keeps_a_stand_in_that_is_a_primary)
 
 	for (unsigned i = 0; i < topology_count(now->topology); i++)
 		form.incarnations[i] = MAP_PROCESS;
-	form.job =
-	    (struct map_job){5, MAP_JOB_RUNS, map_of_list("a:1,b:1,c:1,e:1,f:1", 5, 3)->topology};
+	form.job = (struct map_job){.id = 5,
+	    .state = MAP_JOB_RUNS,
+	    .goal = map_of_list("a:1,b:1,c:1,e:1,f:1", 5, 3)->topology};
 	cr_assert_eq(map_new(&map, now->topology, &form), TOPOLOGY_OK);
 	maps_keep(map);
 	if (job_next(map, &next, &form) != JOB_WAITS)

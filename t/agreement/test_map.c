@@ -41,6 +41,23 @@ Test(map, refuses_bytes_that_are_cut)
 	}
 }
 
+Test(map, says_that_a_running_job_changes_only_pins)
+{
+	struct map *map = map_of_list(THREE, 5, 3), form = *map, *made;
+
+	form.job = (struct map_job){.id = 5, .state = MAP_JOB_DONE, .only_pins = true};
+	cr_assert_eq(map_new(&made, map->topology, &form), TOPOLOGY_BAD_BYTES);
+	form.job.state = MAP_JOB_RUNS;
+	form.job.goal = map->topology;
+	for (unsigned only_pins = 0; only_pins < 2; only_pins++) {
+		form.job.only_pins = only_pins;
+		cr_assert_eq(map_new(&made, map->topology, &form), TOPOLOGY_OK);
+		cr_assert_eq(made->job.state, MAP_JOB_RUNS);
+		cr_assert_eq(map_job_has_learners(&made->job), !only_pins);
+		map_free(&made);
+	}
+}
+
 Test(map, refuses_two_voters_on_one_node)
 {
 	struct map *map = map_of_list(THREE, 5, 2), form = *map, *wrong;

@@ -485,6 +485,8 @@ run_found_seeds(const struct plan *durable, const struct plan *second)
 	run_named("durable no-eviction no-ceiling death", 7001, 1);
 	/* All nodes crash while the replica lacks a pop, and copies are slow. */
 	run_named("large-list single list-crash", 4, 1);
+	/* All nodes crash during a move, and the primary of a key stays down. */
+	run_named("pins queues slots", 810073458, 1);
 }
 
 static void
