@@ -15,7 +15,7 @@ sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / name) for n
 import preload
 import release
 import testlib
-from flash_checks import TEN_TIMES, VALUE_SIZE, Model, describe, directory, figures, keys, memory_file, serve, wait_on_disk, wrap_ring
+from flash_checks import TEN_TIMES, VALUE_SIZE, Model, describe, directory, figures, keys, memory_file, serve, stubs_among, wait_on_disk, wrap_ring
 from flash_disks import LOSE, FlashDisk
 from forms import full_story, sized
 from resp import Resp
@@ -153,6 +153,10 @@ def loaded_values_survive_the_wrap(path, chance):
     with serve(path, journal(path), "--journal=keys", size="64m") as server:
         model, others = Model(chance), keys(1000, b"other")
         model.write(server, (hot := keys(20, b"hot")) + others)
+        # A journal of keys loses a value that has never left memory.
+        if stubs_among(server, hot) != hot:
+            model.write(server, others[:600])
+        assert stubs_among(server, hot) == hot
         for at in range(0, 5000, 25):
             model.expect(server, hot)
             model.write(server, others[at % 1000:][:25])
