@@ -105,5 +105,6 @@ void missed_epoch_costs_last_copies(struct round *r);
 void dropped_items_return(struct round *r);
 void writes_precede_refill(struct round *r);
 void primary_dies_in_drain(struct round *r);
+void write_precedes_release(struct round *r);
 
 #endif

@@ -226,3 +226,30 @@ primary_dies_in_drain(struct round *r)
 	judge_check_held_keys(&r->judge);
 	act_start(r, NODE(A), KEEP_FILES);
 }
+
+/* Confirmations do not wait for the drained C. So its failback must, even for the writes that A
+ * makes in the millisecond in which it releases their keys. */
+void
+write_precedes_release(struct round *r)
+{
+	const uint32_t keys = r->judge.nodes[C].keys;
+
+	r->judge.rests = true;
+	for (unsigned turn = 0; turn < 8; turn++) {
+		whole_mark(&r->all, B, C, false);
+		judge_run(&r->judge, 200);
+		/* These writes wait until C's keys are re-replicated. */
+		judge_insist(&r->judge, A, keys, JUDGE_SET, JUDGE_WRITABLE_MS);
+		judge_run(&r->judge, 1000);
+		ASSERT(r->judge.nodes[C].keys == 0);
+		judge_send(&r->judge, A, keys & r->judge.nodes[A].keys, JUDGE_SET_PLAIN);
+		act_pause(r, A, false, WHOLE_EXECUTES);
+		whole_mark(&r->all, B, C, true);
+		judge_run(&r->judge, 30);
+		whole_resume(&r->all, A);
+		run_stalled(r, 50);
+		stall_links(r, false);
+		judge_await_calm(&r->judge);
+		judge_insist(&r->judge, C, keys, JUDGE_GET, JUDGE_WRITABLE_MS);
+	}
+}

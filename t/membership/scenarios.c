@@ -787,5 +787,6 @@ const struct scenario scenarios[] = {
 	{.count = 3, .replicas = 2, .queues = true, .sync_second = true, .fast_resync = true}},
     {"death-in-drain", primary_dies_in_drain,
 	{.count = 3, .replicas = 2, .durable = true, .single = true, .small_memory = NODE(B)}},
+    {"last-write", write_precedes_release, {THREE, .durable = true, .short_sleeps = true}},
     {.name = NULL},
 };

@@ -61,10 +61,11 @@ print_due_resyncs(const struct whole_node *n)
 
 		if (p == NULL || p->compared == w->placement.epoch)
 			continue;
-		(void)fprintf(stderr, "    a resync with %c is due: %" PRIu64 " rounds%s%s%s%s\n",
+		(void)fprintf(stderr, "    a resync with %c is due: %" PRIu64 " rounds%s%s%s%s%s\n",
 		    topology_node_name(w->placement.topology, i).ptr[0], p->rounds,
 		    lacks_has_gap(p) ? ", a gap" : "",
 		    lacks_trust(p) != SOURCE_CURRENT ? ", a doubt" : "",
+		    p->learner_rank != 0 ? ", as a learner" : "",
 		    p->left_to_others ? ", items left to other nodes" : "",
 		    refill_holds_round(w->outgoing[i]) ? ", held back" : "");
 	}
@@ -137,13 +138,15 @@ WRAP(int, nanosleep, (const struct timespec *wanted, struct timespec *left))
 {
 	struct whole_node *n = world->current;
 
-	(void)wanted;
 	(void)left;
 	if (world->skips_pauses)
 		return 0;
 	ASSERT(!world->sleeping);
 	world->sleeping = true;
-	world->now += MILLISECOND;
+	if (world->options.short_sleeps)
+		world->now += (uint64_t)wanted->tv_nsec + random_below(&world->r, MILLISECOND / 4);
+	else
+		world->now += MILLISECOND;
 	run_keepers_and_workers(world);
 	world->sleeping = false;
 	world->current = n;

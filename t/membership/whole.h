@@ -55,6 +55,7 @@ struct whole_options {
 	bool ceiling;           /* the nodes have an ample --memory-ceiling; with DURABLE */
 	bool structures;        /* some keys are hashes, and have Redis clients */
 	bool queues;            /* see judge_queues.h; with DURABLE and STRUCTURES */
+	bool convoys;           /* see judge_convoys.h; with QUEUES, and without SYNC_SECOND */
 	bool large_list;        /* see judge_list.h; with DURABLE and STRUCTURES */
 	size_t backlog;         /* --replication-backlog; 0 = a tiny one */
 	size_t refill_rate;     /* --refill-rate, in bytes a second */
@@ -65,6 +66,7 @@ struct whole_options {
 	bool switches;          /* see judge_placement.h; with SINGLE */
 	unsigned sharded_files; /* the nodes, a bit each, that start with the ring of that switch */
 	bool partial;           /* the links have the latest version, so resyncs can be partial */
+	bool short_sleeps;      /* a cluster thread can sleep for less than a millisecond */
 	const char *directory;  /* holds the memory files */
 };
 

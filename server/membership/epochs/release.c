@@ -147,26 +147,26 @@ invalidate_released(struct cluster *cl)
 	grant_barrier_end(cl, &barrier);
 }
 
-/* Whether a node lacks changes of this one that are older than MILLISECONDS. */
+/* Whether a node lacks changes of this one that are at least AGE_US old. An age must not be rounded
+ * up: it would leave out the last writes before a release. */
 static bool
-lacks(struct cluster *cl, const struct topology_node *node, uint64_t milliseconds)
+lacks(struct cluster *cl, const struct topology_node *node, uint64_t age_us)
 {
 	struct replicate_stats stats;
 
 	replicate_stats(cl->replicate, node->id, &stats);
 	return stats.links > 0 &&
-	    (stats.copies_pending > 0 ||
-		(stats.lag_operations > 0 && stats.lag_us >= milliseconds * 1000));
+	    (stats.copies_pending > 0 || (stats.lag_operations > 0 && stats.lag_us >= age_us));
 }
 
 /* Whether one that owns keys by T does. */
 static bool
-some_lack(struct cluster *cl, const struct topology *t, uint64_t milliseconds)
+some_lack(struct cluster *cl, const struct topology *t, uint64_t age_us)
 {
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct topology_node *node = topology_node(t, i);
 
-		if (node->id != cl->node_id && node->eligible && lacks(cl, node, milliseconds))
+		if (node->id != cl->node_id && node->eligible && lacks(cl, node, age_us))
 			return true;
 	}
 	return false;
@@ -176,12 +176,12 @@ some_lack(struct cluster *cl, const struct topology *t, uint64_t milliseconds)
 static void
 wait_for_others(struct cluster *cl, const struct topology *t, uint64_t least)
 {
-	uint64_t begun = monotonic_ms(), passed;
+	uint64_t begun = monotonic_us(), passed;
 
 	do {
 		rest();
-		passed = monotonic_ms() - begun;
-	} while (passed < least || (passed < RELEASE_MS && some_lack(cl, t, passed)));
+		passed = monotonic_us() - begun;
+	} while (passed < 1000 * least || (passed < 1000 * RELEASE_MS && some_lack(cl, t, passed)));
 }
 
 void
@@ -252,10 +252,10 @@ find_heirs(const struct cluster *cl, const struct topology *t, bool heirs[TOPOLO
 	}
 }
 
-/* Whether a node that gets keys by T lacks changes that are older than MILLISECONDS, or cannot be told of any. One that T lists first has
+/* Whether a node that gets keys by T lacks changes that are at least AGE_US old, or cannot be told of any. One that T lists first has
  * had none so far. */
 static bool
-heirs_lack(struct cluster *cl, const struct topology *t, uint64_t milliseconds)
+heirs_lack(struct cluster *cl, const struct topology *t, uint64_t age_us)
 {
 	bool heirs[TOPOLOGY_NODES_MAX];
 	unsigned index;
@@ -269,7 +269,7 @@ heirs_lack(struct cluster *cl, const struct topology *t, uint64_t milliseconds)
 		    !topology_find_id(cl->topology, node->id, &index))
 			continue;
 		replicate_stats(cl->replicate, node->id, &stats);
-		if (stats.links == 0 || lacks(cl, node, milliseconds) ||
+		if (stats.links == 0 || lacks(cl, node, age_us) ||
 		    replicate_would_drop(cl->replicate, node->id))
 			return true;
 	}
@@ -279,7 +279,9 @@ heirs_lack(struct cluster *cl, const struct topology *t, uint64_t milliseconds)
 bool
 release_lags(struct cluster *cl, const struct topology *t)
 {
-	return heirs_lack(cl, t, cl->server->settings->durable ? NEARLY_SYNCED_MS : NEARLY_MS);
+	const uint64_t nearly = cl->server->settings->durable ? NEARLY_SYNCED_MS : NEARLY_MS;
+
+	return heirs_lack(cl, t, 1000 * nearly);
 }
 
 enum release_result
@@ -346,7 +348,7 @@ release_is_done(struct cluster *cl, const struct topology *t, uint64_t since)
 	uint64_t end = monotonic_ms() + OVERLAP_MS;
 
 	ASSERT(membership_thread_is_own(cl->thread));
-	while (heirs_lack(cl, t, monotonic_ms() - since)) {
+	while (heirs_lack(cl, t, monotonic_us() - since)) {
 		if (monotonic_ms() >= end)
 			return false;
 		rest();

@@ -63,7 +63,7 @@ void release_undo(struct cluster *cl);
 /* The same as release_keys where others have voted for T without this node, and answer for the keys already: returns when no worker changes them any more. */
 void release_late(struct cluster *cl, const struct topology *t);
 
-/* Whether all nodes that get keys by T have all changes that were made before SINCE, as monotonic_ms: the time of release_for. */
+/* Whether all nodes that get keys by T have all changes that were made before SINCE, as monotonic_us: the time of release_for. */
 bool release_is_done(struct cluster *cl, const struct topology *t, uint64_t since);
 
 /* Whether T gives this node keys that a node which lives has still to release. The cluster's thread. */

@@ -424,7 +424,7 @@ release_next(struct membership_thread *t, const struct keeper_message *m)
 	topology_free(&v->released);
 	v->released = next;
 	v->digest = m->digest;
-	v->released_at = monotonic_ms();
+	v->released_at = monotonic_us();
 	return true;
 }
 

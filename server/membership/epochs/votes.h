@@ -38,7 +38,7 @@ struct votes {
 	struct topology
 	    *released;   /* the next list, for which this node has released keys; NULL = none */
 	uint64_t digest; /* of its map */
-	uint64_t released_at; /* as monotonic_ms */
+	uint64_t released_at; /* as monotonic_us */
 	bool reported;        /* the keeper has been told: voters may count on it */
 	uint64_t asked;       /* when the keeper last asked for it, as monotonic_ms */
 	uint64_t operators;   /* the epoch of the last topology that an operator gave this node */
