@@ -316,6 +316,21 @@ replicate_on_turn_begin(struct worker *w)
 	replicate_worker_enter(w->cluster->replicate);
 }
 
+/* Not the writes that --minority=serve accepts: they lose against those of the majority. */
+static void
+note_if_alone(struct worker *w)
+{
+	if (unlikely(load_relaxed(&w->cluster->cluster->alone)) && serves_without_voters(w))
+		replicate_note_alone(w->cluster->replicate);
+}
+
+void
+replicate_on_release(struct worker *w)
+{
+	note_if_alone(w);
+	replicate_publish_lag(w->cluster->replicate);
+}
+
 bool
 replicate_on_turn_end(struct worker *w)
 {
@@ -324,9 +339,7 @@ replicate_on_turn_end(struct worker *w)
 	ASSERT(worker_is_own(w));
 	if (unlikely(load_relaxed(&w->stopping) || w->cluster->next != NULL))
 		replicate_hurry(w->cluster->replicate);
-	/* Not the writes that --minority=serve accepts: they lose against those of the majority. */
-	if (unlikely(load_relaxed(&w->cluster->cluster->alone)) && serves_without_voters(w))
-		replicate_note_alone(w->cluster->replicate);
+	note_if_alone(w);
 	more = replicate_turn_end(w->cluster->replicate);
 	if (unlikely(w->server->journal != NULL))
 		level_turn_end(w->cluster->replicate, w->server->journal);

@@ -41,6 +41,10 @@ void replicate_on_topology(struct worker *w);
 void replicate_on_turn_begin(struct worker *w);
 bool replicate_on_turn_end(struct worker *w);
 
+/* W is about to report that it has released keys. Deferred commands write after replicate_on_turn_end,
+ * and the handover must wait for those writes too. */
+void replicate_on_release(struct worker *w);
+
 /* 20 ms have passed. */
 void replicate_on_tick(struct worker *w);
 

@@ -110,7 +110,7 @@ static void
 add_stream(struct streams *all, const struct replica_session *session)
 {
 	const struct peer_counts *counts = &session->counts;
-	uint64_t since = load_relaxed(&counts->lag_since);
+	uint64_t since = load_acquire(&counts->lag_since);
 
 	all->intact += load_relaxed(&counts->links) > 0 &&
 	    load_relaxed(&counts->lag_bytes) <= load_relaxed(&session->worker->backlog.mask);
@@ -147,6 +147,21 @@ lag_of(struct replicate *r, struct replicate_peer *peer)
 	if (lacks_has_gap(peer) || all.intact < r->options.workers)
 		return LAG_UNKNOWN;
 	return now > all.oldest ? now - all.oldest : 0;
+}
+
+/* A write has its job before it stops counting as lag, so the jobs are read last. */
+uint64_t
+replicate_lacks_since(struct replicate *r, uint64_t node_id)
+{
+	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
+	struct streams all;
+
+	if (peer == NULL)
+		return 0;
+	all = streams_to(r, peer);
+	if (all.intact < r->options.workers || load_acquire(&peer->owed_jobs) > 0)
+		return 0;
+	return all.oldest;
 }
 
 /* Ask after lag_of: a write has its job before it stops counting as lag. A durable replica
@@ -440,8 +455,8 @@ replicate_covered_until(const struct cluster *cl, uint64_t node_id)
 	if (peer == NULL)
 		return 0;
 	finished = load_relaxed(&peer->finished);
+	now = answer_clock(); /* first, so that a pause here makes the resync look older */
 	since_resync = (cl->replicate->transport->clock() - finished) * 1000;
-	now = answer_clock();
 	at = now > since_resync ? now - since_resync : 0;
 	at = MAX(at, load_relaxed(&peer->freshness.complete_at));
 	at = MAX(at, load_relaxed(&peer->freshness.quiet_at));

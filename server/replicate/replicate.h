@@ -169,6 +169,9 @@ void replicate_set_placement(
 /* The changes so far go out when this turn ends: somebody waits for them, or there is no later turn. */
 void replicate_hurry(struct replicate_worker *w);
 
+/* Lets the changes that W has made since replicate_turn_end count as replication lag now. */
+void replicate_publish_lag(struct replicate_worker *w);
+
 /* W's turn ends: sends the changes of the turn, or has them wait for others (gather.h); acknowledges what was
  * applied, and continues the rounds of anti-entropy for a moment. True where something is left: then replicate_next_turn
  * tells, after the links have sent their output, in how many microseconds another turn can do some of it. UINT32_MAX: not
@@ -332,6 +335,11 @@ bool replicate_is_current(struct replicate_worker *w, unsigned primary);
 /* Whether this process has ever completed a resync with the node NODE_ID, or has vouched for its
  * log. */
 bool replicate_was_replica(struct replicate *r, uint64_t node_id);
+
+/* When the oldest write was made that the node NODE_ID may lack, by the transport's clock. UINT64_MAX
+ * if it has all. 0 if that is unknown: a copy is owed, or a stream is down or beyond its backlog.
+ * It covers a worker's writes up to its last replicate_turn_end or replicate_publish_lag. */
+uint64_t replicate_lacks_since(struct replicate *r, uint64_t node_id);
 
 /* Whether the node NODE_ID would drop its replicas of this node's keys if it became their primary. */
 bool replicate_would_drop(struct replicate *r, uint64_t node_id);

@@ -150,7 +150,8 @@ count_lag(struct replica_session *session)
 
 	store_relaxed(&session->counts.lag_operations, e != NULL ? b->number - e->number + 1 : 0);
 	store_relaxed(&session->counts.lag_bytes, b->head - acked);
-	store_relaxed(&session->counts.lag_since, e != NULL ? e->time : 0);
+	/* Pairs with add_stream, whose callers then read the bytes and the jobs. */
+	store_release(&session->counts.lag_since, e != NULL ? e->time : 0);
 }
 
 /* The peer was behind when this turn began: sends for a moment, or for as long as the turn took so far. Sending a change
@@ -340,6 +341,16 @@ replicate_hurry(struct replicate_worker *w)
 	ASSERT(replicate_worker_is_own(w));
 	w->hurries = true;
 	w->is_quiet = false;
+}
+
+void
+replicate_publish_lag(struct replicate_worker *w)
+{
+	ASSERT(replicate_worker_is_own(w));
+	if (!w->has_placement)
+		return;
+	set_entry_times(w);
+	count_lags(w);
 }
 
 /* Most turns of a busy worker only add to its next batch, and their cost must not depend on the

@@ -14,6 +14,7 @@
 #include "server/link/link.h"
 #include "server/membership/impl.h"
 #include "server/region/region.h"
+#include "server/replicate/attach.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/shortfall.h"
@@ -147,26 +148,19 @@ invalidate_released(struct cluster *cl)
 	grant_barrier_end(cl, &barrier);
 }
 
-/* Whether a node lacks changes of this one that are at least AGE_US old. An age must not be rounded
- * up: it would leave out the last writes before a release. */
+/* Whether a node that owns keys by T, and is connected, may lack a write that was made up to the
+ * time UNTIL, as monotonic_us. */
 static bool
-lacks(struct cluster *cl, const struct topology_node *node, uint64_t age_us)
-{
-	struct replicate_stats stats;
-
-	replicate_stats(cl->replicate, node->id, &stats);
-	return stats.links > 0 &&
-	    (stats.copies_pending > 0 || (stats.lag_operations > 0 && stats.lag_us >= age_us));
-}
-
-/* Whether one that owns keys by T does. */
-static bool
-some_lack(struct cluster *cl, const struct topology *t, uint64_t age_us)
+some_lack(struct cluster *cl, const struct topology *t, uint64_t until)
 {
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct topology_node *node = topology_node(t, i);
+		struct replicate_stats stats;
 
-		if (node->id != cl->node_id && node->eligible && lacks(cl, node, age_us))
+		if (node->id == cl->node_id || !node->eligible)
+			continue;
+		replicate_stats(cl->replicate, node->id, &stats);
+		if (stats.links > 0 && replicate_lacks_since(cl->replicate, node->id) <= until)
 			return true;
 	}
 	return false;
@@ -176,12 +170,13 @@ some_lack(struct cluster *cl, const struct topology *t, uint64_t age_us)
 static void
 wait_for_others(struct cluster *cl, const struct topology *t, uint64_t least)
 {
-	uint64_t begun = monotonic_us(), passed;
+	const uint64_t until = monotonic_us();
+	uint64_t begun = monotonic_ms(), passed;
 
 	do {
 		rest();
-		passed = monotonic_us() - begun;
-	} while (passed < 1000 * least || (passed < 1000 * RELEASE_MS && some_lack(cl, t, passed)));
+		passed = monotonic_ms() - begun;
+	} while (passed < least || (passed < RELEASE_MS && some_lack(cl, t, until)));
 }
 
 void
@@ -252,10 +247,10 @@ find_heirs(const struct cluster *cl, const struct topology *t, bool heirs[TOPOLO
 	}
 }
 
-/* Whether a node that gets keys by T lacks changes that are at least AGE_US old, or cannot be told of any. One that T lists first has
+/* Whether a node that gets keys by T may lack a write that was made up to the time UNTIL, as monotonic_us. One that T lists first has
  * had none so far. */
 static bool
-heirs_lack(struct cluster *cl, const struct topology *t, uint64_t age_us)
+heirs_lack(struct cluster *cl, const struct topology *t, uint64_t until)
 {
 	bool heirs[TOPOLOGY_NODES_MAX];
 	unsigned index;
@@ -263,13 +258,11 @@ heirs_lack(struct cluster *cl, const struct topology *t, uint64_t age_us)
 	find_heirs(cl, t, heirs);
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct topology_node *node = topology_node(t, i);
-		struct replicate_stats stats;
 
 		if (!heirs[i] || node->id == cl->node_id ||
 		    !topology_find_id(cl->topology, node->id, &index))
 			continue;
-		replicate_stats(cl->replicate, node->id, &stats);
-		if (stats.links == 0 || lacks(cl, node, age_us) ||
+		if (replicate_lacks_since(cl->replicate, node->id) <= until ||
 		    replicate_would_drop(cl->replicate, node->id))
 			return true;
 	}
@@ -281,7 +274,7 @@ release_lags(struct cluster *cl, const struct topology *t)
 {
 	const uint64_t nearly = cl->server->settings->durable ? NEARLY_SYNCED_MS : NEARLY_MS;
 
-	return heirs_lack(cl, t, 1000 * nearly);
+	return heirs_lack(cl, t, monotonic_us() - 1000 * nearly);
 }
 
 enum release_result
@@ -348,7 +341,7 @@ release_is_done(struct cluster *cl, const struct topology *t, uint64_t since)
 	uint64_t end = monotonic_ms() + OVERLAP_MS;
 
 	ASSERT(membership_thread_is_own(cl->thread));
-	while (heirs_lack(cl, t, monotonic_us() - since)) {
+	while (heirs_lack(cl, t, since)) {
 		if (monotonic_ms() >= end)
 			return false;
 		rest();
@@ -402,6 +395,7 @@ release_take(struct worker *w)
 		return;
 	if (given)
 		handover_announce(w, next);
+	replicate_on_release(w);
 	store_relaxed(&cw->given, given);
 	store_release(&cw->next, next);
 	forward_on_release(w);
