@@ -303,6 +303,18 @@ find_copied(struct learner *l, const struct cluster *cl)
 	replicate_set_refused(cl->replicate, false);
 }
 
+static void
+end_learning(struct learner *l, const struct cluster *cl)
+{
+	ASSERT(l->epoch == topology_epoch(cl->topology));
+	for (unsigned i = 0; i < topology_count(cl->topology); i++) {
+		if (!map_set_has(&l->copied, i))
+			continue;
+		replicate_set_learner_rank(cl->replicate, topology_node(cl->topology, i)->id, 0);
+		l->learns_throughout.ranks[i] = 0;
+	}
+}
+
 void
 learner_tick(struct membership_thread *t)
 {
@@ -316,15 +328,19 @@ learner_tick(struct membership_thread *t)
 		inherit_tell_keeper(cl);
 	if (l->complete_in == topology_epoch(top))
 		return;
-	if (l->epoch != topology_epoch(top) || l->position == 0)
-		find_copied(l, cl);
-	if (l->position != 0 && journal_synced(cl->server->journal) < l->position)
-		return;
-	for (unsigned i = 0; i < topology_count(top); i++) {
-		if (!map_set_has(&l->copied, i))
-			continue;
-		replicate_set_learner_rank(cl->replicate, topology_node(top, i)->id, 0);
-		l->learns_throughout.ranks[i] = 0;
+	if (l->epoch == topology_epoch(top) && l->position != 0) {
+		if (journal_synced(cl->server->journal) < l->position)
+			return;
+		end_learning(l, cl);
 	}
-	l->position = 0;
+	find_copied(l, cl);
+	if (l->position == 0)
+		end_learning(l, cl);
+}
+
+bool
+learner_awaits_sync(const struct membership_thread *t)
+{
+	return t->learner.position != 0 &&
+	    journal_write_state(t->cluster->server->journal) == JOURNAL_OK;
 }

@@ -46,6 +46,10 @@ void learner_follow(struct cluster *cl, const struct topology *from, const struc
 /* Notices the copies that have ended. Every 20 ms. */
 void learner_tick(struct membership_thread *t);
 
+/* Whether a copy has ended, and a working journal is about to sync it. In a topology that comes
+ * before that, the node stays a learner until it has resynced again. */
+bool learner_awaits_sync(const struct membership_thread *t);
+
 /* Returns what the voters must know, by the present topology. */
 struct holder_report learner_report(const struct cluster *cl);
 
