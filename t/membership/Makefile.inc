@@ -6,6 +6,7 @@ UNIT += \
 	t/membership/test_notice \
 	t/membership/test_publish \
 	t/membership/test_read_leases \
+	t/membership/test_release \
 	t/membership/test_replace \
 	t/membership/test_settle \
 	t/membership/test_whole
@@ -77,6 +78,7 @@ t_membership_test_whole_SOURCES = \
 	t/membership/judge_list.c t/membership/judge_list.h \
 	t/membership/judge_placement.c t/membership/judge_placement.h \
 	t/membership/judge_pipelines.c \
+	t/membership/judge_convoys.c t/membership/judge_convoys.h \
 	t/membership/judge_queues.c t/membership/judge_queues.h \
 	t/membership/scenarios.c \
 	t/membership/scenario_clients.c \

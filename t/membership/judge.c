@@ -341,6 +341,7 @@ judge_step(struct judge *j, uint64_t limit)
 		note_drained(j);
 	j->changed = false;
 	judge_queues_step(j);
+	judge_convoys_step(j);
 	judge_list_step(j);
 	judge_placement_step(j);
 	if (a->replied || a->now >= j->due)
@@ -401,6 +402,7 @@ judge_end(struct judge *j)
 	for (unsigned i = 0; i < WHOLE_NODES; i++)
 		connection_fini(j, &j->pipelines[i].client.connection);
 	judge_queues_end(j);
+	judge_convoys_end(j);
 	j->all->evicted = NULL;
 	write_history_fini(&j->history);
 }

@@ -9,6 +9,7 @@
 #ifndef T_MEMBERSHIP_JUDGE_H
 #define T_MEMBERSHIP_JUDGE_H
 
+#include "t/membership/judge_convoys.h"
 #include "t/membership/judge_history.h"
 #include "t/membership/judge_list.h"
 #include "t/membership/judge_placement.h"
@@ -106,6 +107,7 @@ struct judge {
 	struct judge_pipeline pipelines[WHOLE_NODES];
 	struct random_state pipeline_random;
 	struct judge_queues queues;
+	struct judge_convoy convoys[JUDGE_CONVOYS];
 	struct judge_list list;
 	struct judge_placement placement;
 	uint64_t due, stamp;

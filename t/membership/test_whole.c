@@ -65,7 +65,8 @@ enum variant {
 	CEILING,
 	PARTIAL,
 	SWITCH,
-	PINS
+	PINS,
+	CONVOYS
 };
 
 static const struct {
@@ -94,6 +95,7 @@ static const struct {
     [PARTIAL] = {"partial", 0},
     [SWITCH] = {"switch", 0},
     [PINS] = {"pins", 0},
+    [CONVOYS] = {"convoys", 0},
 };
 
 /* What the command line asks for. The sets have a bit for each row of their table. */
@@ -220,7 +222,9 @@ static void
 make_durable(struct whole_options *o, const struct plan *p, struct random_state *r)
 {
 	o->sync_second |= p->always >> DURABLE_SECOND & 1;
-	o->queues |= p->always >> QUEUES & 1;
+	o->convoys = (p->always >> CONVOYS & 1) && !o->sync_second;
+	o->short_sleeps |= o->convoys;
+	o->queues |= o->convoys || (p->always >> QUEUES & 1);
 	o->structures |= o->queues;
 	o->small_memory = o->queues ? 0 : o->small_memory;
 	o->durable |= o->sync_second || o->queues || (p->always >> DURABLE & 1);
@@ -476,6 +480,8 @@ run_found_seeds(const struct plan *durable, const struct plan *second)
 	run_rounds(&refills, 635931496, 1);
 	/* A machine fails for longer than --failover-grace while its keys are re-replicated. */
 	run_rounds(&refills, 635932887, 1);
+	/* A job drains a node just after its stand-in has copied, and then another node dies. */
+	run_rounds(&refills, 1299045580, 1);
 	/* A node stops again before it has resumed from its memory file. */
 	run_rounds(&single, 1871031234, 1);
 	/* A node dies during its removal, and a full node cannot copy its items. */
@@ -564,6 +570,7 @@ run_default(void)
 	run_rounds(&durable, 1, DURABLE_ROUNDS);
 	run_rounds(&second, 1 + DURABLE_ROUNDS, DURABLE_ROUNDS);
 	run_memory_rounds();
+	run_named("convoys", 1, QUEUE_ROUNDS);
 }
 
 /* ---------------------------------------------------------------- the process */
