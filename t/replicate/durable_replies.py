@@ -45,6 +45,8 @@ def check_large_write(placement, command, expected):
                 time.sleep(0.001)
             assert (reply := c.read()) == expected, (command, reply)
             testlib.wait_for(lambda: c.call("DEL", "k") in (0, 1), "a replica that keeps up again")
+        # On a busy machine, the pauses are long enough for failovers.
+        cluster.settle()
         with Resp(primary.port) as c, voting.paused(replica.pid, third.pid, *voting.children_of(replica), *voting.children_of(third)):
             begun = time.monotonic()
             assert "not copied in time" in (reply := str(c.call(command, "k", value[:9000000]))), reply
