@@ -43,5 +43,5 @@ def memory_below_the_data(space):
     with release.load():
         stops_at_first_pod(release, {"memory": 64}, "may not be evicted")
         stops_at_first_pod(release, {"resources.limits.memory": "104Mi"}, "its container or machine has 104 MB, but")
-    assert "may be killed" in release.logs(2)
+    assert "the kernel may kill it" in release.logs(2)
     assert release.missing() == 0
