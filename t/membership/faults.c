@@ -363,12 +363,15 @@ journal_is_old(struct round *r)
 	bring_up(r, all_nodes(r));
 }
 
-/* The last complete holder of some keys starts once without its volume. */
+/* The last complete holder of some keys starts once without its volume. A node that is no such
+ * holder can fail back. If its new disk may then have the only complete copy, the volume is not
+ * mounted again. */
 static void
 volume_is_unmounted(struct round *r)
 {
 	static struct sim_disk volume;
 	const unsigned node = any_node(r), other = any_other(r, node);
+	const struct judge_node *seen = &r->judge.nodes[node];
 
 	act_kill(r, 1u << other, false);
 	judge_run(&r->judge, 50);
@@ -376,9 +379,15 @@ volume_is_unmounted(struct round *r)
 	sim_disk_copy(&volume, &r->all.nodes[node].disk);
 	act_start(r, 1u << node, LOSE_MEMORY_FILE);
 	judge_run(&r->judge, below(r, 5000));
-	act_kill(r, 1u << node, false);
-	sim_disk_fini(&r->all.nodes[node].disk);
-	r->all.nodes[node].disk = volume;
+	if (seen->answers && seen->keys != 0 &&
+	    (r->all.options.replicas == 1 || r->judge.refusing != 0)) {
+		whole_note(&r->all, "%c keeps its new disk", 'a' + node);
+		sim_disk_fini(&volume);
+	} else {
+		act_kill(r, 1u << node, false);
+		sim_disk_fini(&r->all.nodes[node].disk);
+		r->all.nodes[node].disk = volume;
+	}
 	bring_up(r, all_nodes(r));
 }
 
