@@ -103,6 +103,7 @@ is_busy(const struct cluster *cl, const struct replicate_peer *peer)
 /* What the streams of all workers to one peer have in common. */
 struct streams {
 	unsigned intact; /* how many are up and within their backlog */
+	bool has_unfit;  /* the last ACK of some stream may cover a refused write */
 	uint64_t oldest; /* when the oldest unacknowledged write was made; UINT64_MAX = none */
 };
 
@@ -114,6 +115,7 @@ add_stream(struct streams *all, const struct replica_session *session)
 
 	all->intact += load_relaxed(&counts->links) > 0 &&
 	    load_relaxed(&counts->lag_bytes) <= load_relaxed(&session->worker->backlog.mask);
+	all->has_unfit |= load_relaxed(&session->unfit);
 	if (since != 0 && since < all->oldest)
 		all->oldest = since;
 }
@@ -159,7 +161,7 @@ replicate_lacks_since(struct replicate *r, uint64_t node_id)
 	if (peer == NULL)
 		return 0;
 	all = streams_to(r, peer);
-	if (all.intact < r->options.workers || load_acquire(&peer->owed_jobs) > 0)
+	if (all.intact < r->options.workers || all.has_unfit || load_acquire(&peer->owed_jobs) > 0)
 		return 0;
 	return all.oldest;
 }

@@ -337,7 +337,7 @@ bool replicate_is_current(struct replicate_worker *w, unsigned primary);
 bool replicate_was_replica(struct replicate *r, uint64_t node_id);
 
 /* When the oldest write was made that the node NODE_ID may lack, by the transport's clock. UINT64_MAX
- * if it has all. 0 if that is unknown: a copy is owed, or a stream is down or beyond its backlog.
+ * if it has all. 0 if that is unknown: a copy is owed, or a stream is down, unfit or overrun.
  * It covers a worker's writes up to its last replicate_turn_end or replicate_publish_lag. */
 uint64_t replicate_lacks_since(struct replicate *r, uint64_t node_id);
 

@@ -111,7 +111,8 @@ stream_start(struct replica_session *session, uint64_t incarnation)
 		lacks_gap(session->peer, "gap: the items of this node may be stale");
 	} else {
 		session->stream.acked = w->backlog.tail;
-		session->unfit = w->replicate->options.disk != NULL; /* until its first ACK */
+		/* Until its first ACK. */
+		store_relaxed(&session->unfit, w->replicate->options.disk != NULL);
 		if (load_relaxed(&session->peer->incarnation) != incarnation) {
 			store_relaxed(&session->peer->has_reported, false);
 			store_relaxed(&session->peer->unfit, session->unfit);
@@ -286,7 +287,7 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	if (messages > session->sender.acked && frame->id <= s->acked)
 		count_delay(session, changed);
 	if (unlikely(session->unfit != is_unfit)) {
-		session->unfit = !session->unfit;
+		store_relaxed(&session->unfit, is_unfit);
 		session->worker->acked = true;
 		store_relaxed(&session->peer->unfit, session->unfit);
 	}

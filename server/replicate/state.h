@@ -245,7 +245,7 @@ struct replica_session {
 	bool replay_limited;            /* see refill.h */
 	bool replays;       /* the stream is before REPLAY_END, and counted in the peer's REPLAYS */
 	bool may_owe_ack;   /* the last frame had DATA_UNHURRIED */
-	bool unfit;         /* the peer's last ACK had ACK_UNFIT */
+	bool unfit;         /* the peer's last ACK had ACK_UNFIT; other threads read it */
 	bool reports_lag;   /* see share_lag in admission.c */
 	bool is_level;      /* see level.h */
 	bool is_before_0_4; /* the peer on the last link knows no RECORD_PATCH */

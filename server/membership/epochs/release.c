@@ -148,8 +148,8 @@ invalidate_released(struct cluster *cl)
 	grant_barrier_end(cl, &barrier);
 }
 
-/* Whether a node that owns keys by T, and is connected, may lack a write that was made up to the
- * time UNTIL, as monotonic_us. */
+/* Whether a node that owns keys by T, is connected, and would keep its replicas, may lack a write
+ * that was made up to the time UNTIL, as monotonic_us. */
 static bool
 some_lack(struct cluster *cl, const struct topology *t, uint64_t until)
 {
@@ -157,7 +157,8 @@ some_lack(struct cluster *cl, const struct topology *t, uint64_t until)
 		const struct topology_node *node = topology_node(t, i);
 		struct replicate_stats stats;
 
-		if (node->id == cl->node_id || !node->eligible)
+		if (node->id == cl->node_id || !node->eligible ||
+		    replicate_would_drop(cl->replicate, node->id))
 			continue;
 		replicate_stats(cl->replicate, node->id, &stats);
 		if (stats.links > 0 && replicate_lacks_since(cl->replicate, node->id) <= until)
