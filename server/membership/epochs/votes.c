@@ -273,7 +273,7 @@ tell_whole(struct membership_thread *t)
 	struct keeper_message *m;
 
 	if (!job_board_runs(&t->cluster->job) || !settle_has_caught_up(t) ||
-	    learner_awaits_sync(t) || room_stops_job(t->cluster) || goal_stops_job(t))
+	    learner_is_finishing(t) || room_stops_job(t->cluster) || goal_stops_job(t))
 		return;
 	m = begin(t, KEEPER_WHOLE);
 	m->epoch = topology_epoch(t->cluster->topology);

@@ -272,6 +272,7 @@ find_copied(struct learner *l, const struct cluster *cl)
 	l->copied = (struct map_set){{0}};
 	l->epoch = topology_epoch(cl->topology);
 	l->position = 0;
+	l->withdraws_waiver = false;
 	for (unsigned i = 0; i < topology_count(cl->topology); i++) {
 		struct replicate_stats stats;
 
@@ -286,8 +287,10 @@ find_copied(struct learner *l, const struct cluster *cl)
 			waive(l, cl, i);
 			continue;
 		}
-		if (!waiver_withdraw(cl->replicate, topology_node(cl->topology, i)->id))
+		if (!waiver_withdraw(cl->replicate, topology_node(cl->topology, i)->id)) {
+			l->withdraws_waiver = true;
 			continue;
+		}
 		map_set_add(&l->copied, i);
 		if (durable || commit_is_on(cl->server)) {
 			l->position = journal_position(cl->server->journal);
@@ -339,8 +342,10 @@ learner_tick(struct membership_thread *t)
 }
 
 bool
-learner_awaits_sync(const struct membership_thread *t)
+learner_is_finishing(const struct membership_thread *t)
 {
-	return t->learner.position != 0 &&
+	if (t->learner.position == 0 && !t->learner.withdraws_waiver)
+		return false;
+	return t->cluster->server->journal == NULL ||
 	    journal_write_state(t->cluster->server->journal) == JOURNAL_OK;
 }

@@ -38,6 +38,8 @@ struct learner {
 	/* The primaries of EPOCH whose items are in the journal once it is synced up to POSITION. */
 	struct map_set copied;
 	uint64_t epoch, position;
+	bool
+	    withdraws_waiver; /* the copy of another primary has ended, but its waiver is not back */
 };
 
 /* The topology TO follows FROM, which is NULL if the node keeps no items from before. */
@@ -46,9 +48,9 @@ void learner_follow(struct cluster *cl, const struct topology *from, const struc
 /* Notices the copies that have ended. Every 20 ms. */
 void learner_tick(struct membership_thread *t);
 
-/* Whether a copy has ended, and a working journal is about to sync it. In a topology that comes
- * before that, the node stays a learner until it has resynced again. */
-bool learner_awaits_sync(const struct membership_thread *t);
+/* Whether a copy has ended, and waits only for its waiver or for the sync of a working journal. If
+ * a topology comes before that, the node stays a learner until it has resynced again. */
+bool learner_is_finishing(const struct membership_thread *t);
 
 /* Returns what the voters must know, by the present topology. */
 struct holder_report learner_report(const struct cluster *cl);
