@@ -477,7 +477,11 @@ def lose_the_etcd(nodes, _):
 def two_return_together(nodes, chance):
     """Before one that stood still has its keys again the next one stands still. Links are slow while both catch up."""
     one, other = chance.sample(nodes.numbers, 2)
-    nodes.lab.rule(None, None, delay=chance.choice((0, 10, 30)), jitter=30, drop=chance.choice((0, 0.05, 0.2)))
+    delay, drop = chance.choice((0, 10, 30)), chance.choice((0, 0.05, 0.2))
+    nodes.lab.rule(None, None, delay=delay, jitter=30, drop=drop)
+    if drop > 0.1:
+        # As in lose_packets, the heir can be without a lease for longer than --failover-grace. It must then count what it drops.
+        nodes.history.missed = set()
     nodes.freeze(one, True)
     testlib.wait_for(lambda: all(nodes.list_at(n)[1] == [one] for n in nodes.others(one)), "nodes that take over")
     nodes.thaw(one)
