@@ -82,6 +82,8 @@ t_replicate_test_durable_rules_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=holder_place_of,--wrap=custody_expect_loss,--wrap=link_write,--wrap=item_load_moved
 CRITERION_UNIT += t/replicate/test_notes
 t_replicate_test_notes_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
+CRITERION_UNIT += t/replicate/test_lacks_since
+t_replicate_test_lacks_since_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 CRITERION_UNIT += t/replicate/test_gather
 t_replicate_test_gather_LDADD = $(LIBS_REPLICATE) $(CRITERION_LIBS) $(CMOCKA_LIBS)
 endif
