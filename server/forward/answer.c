@@ -114,6 +114,16 @@ inner_of(struct link *l, enum protocol protocol)
 	return a->inner[protocol];
 }
 
+/* REQUEST has a key that this node does not serve. */
+static __attribute__((noinline)) void
+refuse_key(struct link *l, const struct frame *request)
+{
+	struct worker *w = link_worker(l);
+	const bool is_moving = request->epoch != cluster_epoch_of(w) || reader_is_handing_over(w);
+
+	reply_flags(l, request->id, FRAME_NOT_MINE | (is_moving ? FORWARD_MOVING : 0));
+}
+
 static ALWAYS_INLINE void
 reply_executed(struct link *l, const struct frame *request, struct conn *v, bool missed)
 {
@@ -124,7 +134,7 @@ reply_executed(struct link *l, const struct frame *request, struct conn *v, bool
 		return;
 	if (unlikely(conn_has_declined(v))) {
 		outq_clear(&v->out, &v->worker->source);
-		reply_flags(l, id, FRAME_NOT_MINE);
+		refuse_key(l, request);
 	} else if (unlikely(v->out.broken)) {
 		outq_clear(&v->out, &v->worker->source);
 		v->out.broken = false;
@@ -324,7 +334,7 @@ forward_on_keys(struct link *l, const struct frame *frame)
 	v->worker->awaits.bars_all = false;
 	if (!has_run) {
 		if (!defers_keys(l, frame, v, &keys))
-			reply_flags(l, frame->id, FRAME_NOT_MINE);
+			refuse_key(l, frame);
 		return true;
 	}
 	counter_add(link_worker(l), forwarded_in, keys.count);

@@ -332,12 +332,12 @@ of_call(struct pending_call *call)
 
 /* The other node does not own the key, or has no copy that can be believed. */
 static void
-on_refusal(struct forward *f)
+on_refusal(struct forward *f, uint8_t flags)
 {
 	if (f->partial || !f->resendable) {
 		forward_fail(f, OUTCOME_PEER_CHANGING);
 	} else if (f->right == READER_OWNS) {
-		f->declined = f->reads;
+		f->declined = f->reads && !(flags & FORWARD_MOVING);
 		forward_retry_later(f, OUTCOME_PEER_CHANGING);
 		if (!f->reads)
 			order_recall_reads(f);
@@ -403,7 +403,7 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 		f->state = FORWARD_IDLE;
 	forward_use_credit(f, body.len);
 	if (unlikely(flags & FRAME_NOT_MINE)) {
-		on_refusal(f);
+		on_refusal(f, flags);
 		return;
 	}
 	if (unlikely((flags & FORWARD_SHED) == FORWARD_SHED)) {

@@ -37,8 +37,9 @@ struct attempt {
 struct forward_worker {
 	/* Routes: see route.h. */
 	struct route_cache *routes;
-	bool is_changing; /* keys may have been released, or a database is paused */
-	bool copies_lack; /* ROUTES has keys whose copies could not be believed yet */
+	bool is_changing;     /* keys may have been released, or a database is paused */
+	bool copies_lack;     /* ROUTES has keys whose copies could not be believed yet */
+	uint64_t released_at; /* link_now at the last forward_on_release */
 	struct filled filled;
 	bool distrusted[TOPOLOGY_NODES_MAX]; /* by node: reader_trusts failed at the last tick */
 

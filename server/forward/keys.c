@@ -403,6 +403,7 @@ key_again(struct keys_request *r, unsigned index, struct segment *slot, struct k
 	one->head.follows_write = r->head.follows_write;
 	/* One key that has moved fails a whole frame. The primary may still write the other keys. */
 	one->head.declined = r->head.declined && r->count == 1;
+	one->head.node = r->head.node;
 	one->head.fetching = r->head.fetching; /* only a request for one key has it */
 	r->head.fetching = NULL;
 	/* It takes the place of R among the requests of C. */

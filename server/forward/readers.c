@@ -219,6 +219,15 @@ is_stalled(struct worker *w, int node)
 	return l != NULL && link_up(l) && !link_answers(l);
 }
 
+bool
+reader_is_handing_over(struct worker *w)
+{
+	const struct cluster_worker *cw = w->cluster;
+
+	return cw->given && cw->standing == CLUSTER_ANSWERS &&
+	    link_now(w) - cw->forward->released_at < cw->cluster->lease / 1000000;
+}
+
 /* Whether a read waits for OWNER although a replica could answer. A Redis application expects to
  * read its writes on all its connections, and a replica may lack the last ones. If no failover will
  * end the wait, it lasts until OWNER has exited or has been silent for --peer-timeout. */
@@ -247,6 +256,8 @@ next_holder(struct worker *w, const struct store_key *key, int owner, unsigned r
 	int last_resort = owner;
 
 	if (is_just_retired(w, owner) || needs_primary(w, owner, late))
+		return owner;
+	if ((unsigned)owner >= TOPOLOGY_NODES_MAX && reader_is_handing_over(w))
 		return owner;
 	if (is_voted(w))
 		return successor(w, key, owner);
@@ -373,6 +384,8 @@ reader_again(struct forward *f, struct store_key *key)
 	int owner = route(w, key, any), reader;
 
 	ASSERT(f->reads && f->state == FORWARD_IDLE);
+	if (owner != f->node)
+		f->declined = false;
 	if (owner == ROUTE_LOCAL || f->reads_primary ||
 	    (link_node_answers(w, (unsigned)owner) && !f->declined) || route_is_paused(w, key))
 		return owner;

@@ -62,6 +62,11 @@ void readers_of(struct conn *c, struct store_key *keys, unsigned n, int *nodes);
 /* The same for F, which is to be sent again. */
 int reader_again(struct forward *f, struct store_key *key);
 
+/* Whether this node has just given keys away, and has not taken the next topology yet. The reads of
+ * those keys then wait, because a replica may lack the writes of either primary. After one lease,
+ * this node counts as a silent primary. */
+bool reader_is_handing_over(struct worker *w);
+
 /* Whether this node may answer a read of KEY, which another node owns, with RIGHT. */
 bool reader_may_answer(struct worker *w, struct store_key *key, enum reader_right right);
 

@@ -98,7 +98,7 @@ remainders_free(struct link *l)
 void
 reply_flags(struct link *l, uint64_t id, uint8_t flags)
 {
-	struct answerer *a = flags == FRAME_NOT_MINE ? answerer_of(l) : NULL;
+	struct answerer *a = flags & FRAME_NOT_MINE ? answerer_of(l) : NULL;
 
 	if (a != NULL && id > a->refused)
 		a->refused = id;

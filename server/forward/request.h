@@ -67,6 +67,9 @@ enum { FORWARD_UNSYNCED = 32 };
 /* With FORWARD_REFUSES: the user of a sidecar's request lacks the permission. */
 enum { FORWARD_FORBIDDEN = 64 };
 
+/* With FRAME_NOT_MINE: the key is moving between nodes that are up, so no replica may answer. */
+enum { FORWARD_MOVING = 16 };
+
 /* A flag of REPLY frames: a Redis read did not find its key, which a null or a 0 does not show.
  * It serves only the statistics of shared reads, and long replies lack it. */
 enum { FORWARD_MISSED = 128 };
@@ -176,7 +179,7 @@ struct forward {
 	bool reads_primary; /* conn.reads_primary when the client sent it */
 	bool follows_write; /* it is pipelined behind a write, which replicas may still lack */
 	bool is_shed;       /* see FORWARD_SHED */
-	bool declined;      /* it reads, and the owner of the key has just refused it */
+	bool declined;      /* it reads, and NODE, the owner, is not ready and has refused it */
 	bool late;          /* it reads, and its deadline has passed once: it has a last try */
 	bool had_heartbeat : 1, met_silence : 1; /* see on_silence */
 	bool idempotent;                         /* it may be executed twice */

@@ -90,6 +90,7 @@ void
 forward_on_release(struct worker *w)
 {
 	ASSERT(worker_is_own(w) && w->cluster->next != NULL);
+	w->cluster->forward->released_at = link_now(w);
 	route_follow(w);
 	route_cache_clear(w->cluster->forward->routes);
 }

@@ -186,7 +186,7 @@ class Jobs(Client):
         super().__init__(Redis, port, 0, False)
 
     def pipeline(self, producer, consumer):
-        keys = ["job:%d" % next(SERIALS) for _ in range(12)]
+        keys, begun = ["job:%d" % next(SERIALS) for _ in range(12)], time.monotonic()
         for key in keys:
             producer.send("RPUSH", key, "x")
             producer.send("EXPIRE", key, 60)
@@ -195,7 +195,7 @@ class Jobs(Client):
         if errors := [reply for reply in found + replies if isinstance(reply, resp.Error)]:
             raise Refused(errors[0])
         if found != sorted(found) or set(replies) != {1}:
-            self.wrong.append("pushes at port %d: found %s, replies %s" % (self.port, found, replies))
+            self.wrong.append("pushes at port %d: found %s, replies %s, in %.3f s" % (self.port, found, replies, time.monotonic() - begun))
         self.pipelines += 1
 
     def converse(self):
@@ -209,10 +209,16 @@ def wait_progress(clients):
     testlib.wait_for(lambda: all(c.wrong or c.pipelines > before[c] + 1 for c in clients), "replies for every client")
 
 
+def fallback_reads(nodes):
+    """By port. A replica has answered these reads, so they may have been stale."""
+    return {node.port: int(node.stats()["fallback_reads"]) for node in nodes}
+
+
 @contextlib.contextmanager
 def pipelining(nodes, chance, noreply=True):
     clients = [Client(protocol, node.port, chance.random(), noreply) for node in nodes for protocol in (Text, Meta, Binary, Redis)]
     clients += [Jobs(node.port) for node in nodes]
+    before = fallback_reads(nodes)
     for c in clients:
         c.start()
     try:
@@ -227,7 +233,7 @@ def pipelining(nodes, chance, noreply=True):
         assert not c.is_alive(), "a pipeline got no reply"
     wrong, errors = sum((c.wrong for c in clients), []), sum((c.errors for c in clients), [])
     print("%d pipelines, %d errors %s" % (sum(c.pipelines for c in clients), len(errors), sorted(set(errors))), flush=True)
-    assert not wrong, "%d wrong replies:\n%s" % (len(wrong), "\n".join(wrong[:10]))
+    assert not wrong, "%d wrong replies; fallback_reads went from %s to %s:\n%s" % (len(wrong), before, fallback_reads(nodes), "\n".join(wrong[:10]))
 
 
 def restart(cluster, chance, _):

@@ -106,5 +106,6 @@ void dropped_items_return(struct round *r);
 void writes_precede_refill(struct round *r);
 void primary_dies_in_drain(struct round *r);
 void write_precedes_release(struct round *r);
+void reads_meet_handover(struct round *r);
 
 #endif

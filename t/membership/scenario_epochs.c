@@ -253,3 +253,38 @@ write_precedes_release(struct round *r)
 		judge_insist(&r->judge, C, keys, JUDGE_GET, JUDGE_WRITABLE_MS);
 	}
 }
+
+static uint64_t
+replica_reads(const struct round *r)
+{
+	uint64_t sum = 0;
+
+	for (unsigned node = A; node <= C; node++)
+		sum += r->all.nodes[node].m.worker->counters.fallback_reads;
+	return sum;
+}
+
+/* Every node is up while C is drained and fails back. A replica can lack the last writes of the
+ * old primary and the first writes of the new one, so no replica may answer a read. */
+void
+reads_meet_handover(struct round *r)
+{
+	const uint32_t keys = r->judge.nodes[C].keys;
+	const uint64_t before = replica_reads(r);
+
+	r->judge.rests = true;
+	for (unsigned turn = 0; turn < 6; turn++) {
+		const bool is_eligible = turn % 2 == 1;
+
+		whole_mark(&r->all, B, C, is_eligible);
+		for (unsigned ms = 0; ms < 100; ms++) {
+			for (unsigned node = A; node <= C; node++)
+				judge_send(&r->judge, node, keys, JUDGE_GET);
+			judge_run(&r->judge, 1);
+		}
+		judge_run(&r->judge, 1000);
+		ASSERT((r->judge.nodes[C].keys != 0) == is_eligible);
+	}
+	if (replica_reads(r) != before)
+		judge_fail(&r->judge, JUDGE_KEYS, "stale: a replica has answered in a handover");
+}

@@ -788,5 +788,6 @@ const struct scenario scenarios[] = {
     {"death-in-drain", primary_dies_in_drain,
 	{.count = 3, .replicas = 2, .durable = true, .single = true, .small_memory = NODE(B)}},
     {"last-write", write_precedes_release, {THREE, .durable = true, .short_sleeps = true}},
+    {"handover-reads", reads_meet_handover, {THREE}},
     {.name = NULL},
 };
