@@ -41,15 +41,20 @@ blank_length(struct slice text)
 static struct slice
 next_word(struct slice *rest)
 {
-	const char *begin;
+	struct slice word;
 	size_t blank;
 
 	while ((blank = blank_length(*rest)) > 0)
 		slice_advance(rest, blank);
-	begin = rest->ptr;
-	while (rest->len > 0 && blank_length(*rest) == 0)
-		slice_advance(rest, 1);
-	return slice_of(begin, (size_t)(rest->ptr - begin));
+	for (word = slice_of(rest->ptr, 0); word.len < rest->len; word.len++) {
+		const char *p = rest->ptr + word.len;
+
+		/* A worker parses all users at each change, and most bytes are printable ASCII. */
+		if ((*p <= ' ' || *p > '~') && blank_length(slice_of(p, rest->len - word.len)) > 0)
+			break;
+	}
+	slice_advance(rest, word.len);
+	return word;
 }
 
 /* The same of a list, which goes on behind a comma: "read, write" is one. */
