@@ -111,8 +111,11 @@ await_node(struct forward *f)
 static bool
 has_last_try(struct forward *f)
 {
+	/* A transaction can keep this node in the old epoch for longer than a peer timeout. */
+	const bool is_moving = f->error == OUTCOME_PEER_CHANGING && !f->declined;
+
 	if (!f->reads || f->late ||
-	    (f->error != OUTCOME_PEER_DOWN && f->error != OUTCOME_PEER_SILENT))
+	    (f->error != OUTCOME_PEER_DOWN && f->error != OUTCOME_PEER_SILENT && !is_moving))
 		return false;
 	f->late = true;
 	f->deadline = 0;

@@ -91,6 +91,8 @@ forward_on_release(struct worker *w)
 {
 	ASSERT(worker_is_own(w) && w->cluster->next != NULL);
 	w->cluster->forward->released_at = link_now(w);
+	/* Requests may have waited in an earlier release of this epoch, which was undone. */
+	w->cluster->forward->down[TOPOLOGY_NODES_MAX] = 0;
 	route_follow(w);
 	route_cache_clear(w->cluster->forward->routes);
 }

@@ -250,6 +250,32 @@ test_a_retried_read_stays_behind_its_write(void **state)
 	scene_free(s);
 }
 
+/* This node, the key's replica, stays in its epoch for one and a half peer timeouts. */
+static void
+test_a_read_outwaits_a_slow_move(void **state)
+{
+	struct scene *s = scene_new();
+	struct conn *c = machine_conn(&s->ns.nodes[0].m);
+	const uint64_t end = s->ns.now + 1500;
+	char key[16], line[48];
+
+	(void)state;
+	key_of(s, false, key);
+	(void)snprintf(line, sizeof(line), "mg %s v\r\n", key);
+	client_sends(s, c, line);
+	while (s->ns.now < end) {
+		send_frame(s, &s->outgoing, FRAME_REPLY,
+		    FRAME_LAST | FRAME_NOT_MINE | FORWARD_MOVING,
+		    receive(s, &s->outgoing, FRAME_COMMAND).id, SLICE_LITERAL(""));
+		client_gets(s, c, "");
+	}
+	send_frame(s, &s->outgoing, FRAME_REPLY, FRAME_LAST,
+	    receive(s, &s->outgoing, FRAME_COMMAND).id, SLICE_LITERAL("VA 3\r\nnew\r\n"));
+	client_gets(s, c, "VA 3\r\nnew\r\n");
+	conn_free(&c);
+	scene_free(s);
+}
+
 static void
 test_acknowledgement_of_half_an_entry(void **state)
 {
@@ -625,6 +651,7 @@ main(void)
 	    cmocka_unit_test(test_answers_before_half_a_value),
 	    cmocka_unit_test(test_a_refused_write_does_not_undo_the_next),
 	    cmocka_unit_test(test_a_retried_read_stays_behind_its_write),
+	    cmocka_unit_test(test_a_read_outwaits_a_slow_move),
 	    cmocka_unit_test(test_acknowledgement_of_half_an_entry),
 	    cmocka_unit_test(test_commands_of_no_key),
 	    cmocka_unit_test(test_bad_origins),
