@@ -213,6 +213,9 @@ operator_known_group(
 {
 	json_t *stats = operator_group(o, a, group, why);
 
+	/* A group can be empty, such as the latencies of a node that has had no request. */
+	if (stats == NULL && *why == operator_empty_reply)
+		return allocated(json_object());
 	if (json_object_get(stats, "forwarded_in") == NULL)
 		return stats;
 	json_decref(stats);

@@ -80,6 +80,8 @@ class Secured(unittest.TestCase):
 
     def test_missing_credentials_are_named(self):
         self.cluster()
+        idle = json.loads(self.ctl("--json", "latency").stdout)
+        self.assertEqual([node["requests"] for node in idle["nodes"]], [{}] * 3)
         done = self.ctl("status", cert="client", secret=False)
         self.assertIn("the --cert certificate does not log in a permitted user", done.stderr)
         self.assertIn("requires a node certificate", self.ctl("status", cert="client").stderr)
@@ -101,7 +103,7 @@ class Secured(unittest.TestCase):
 
     @full_test
     def test_status_without_quorum(self):
-        advice = "no quorum, so all writes fail. Start these nodes, or restore the network to them: n1, n2\n"
+        advice = "no quorum, so all writes fail\n  Start these nodes, or restore the network to them: n1, n2\n"
         self.member(0)
         self.wait_for_status(advice)
         others = [self.member(1), self.member(2)]
