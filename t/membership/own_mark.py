@@ -50,6 +50,8 @@ def a_node_fails_back(cluster, _chance):
 def a_join_goes_on(cluster, _chance):
     fill(cluster)
     start(cluster, "a", join=True)
+    # A new node serves before it has a link on which it can report that the mark is its own.
+    wait_for(lambda: cluster.nodes[-1].wait_serving().stats()["curr_items"] != "0", "the first items")
     restart(kill_while_drained(cluster))
     check(cluster)
 
