@@ -32,6 +32,7 @@ struct sync_hold {
 	uint64_t position;  /* of the log: see commit_position */
 	uint64_t begun;     /* as link_now */
 	uint64_t beaten;    /* how long it had waited at its last heartbeat */
+	uint64_t saving_at; /* see wait_disk_allows_more */
 	bool is_flush;      /* it waits for no replica, and needs no lease */
 	bool is_win;        /* the reply leaves even if the wait fails */
 	bool is_pop;        /* a guarded one */
@@ -588,9 +589,8 @@ is_overdue(struct worker *w, struct sync_hold *h, uint64_t waited)
 	    (h->link != NULL && link_role(h->link) == HANDSHAKE_OPERATOR))
 		return waited >= replicate_hold_limit(w);
 	send_heartbeat(h, waited, s->peer_timeout / 4);
-	if (waited < MAX(s->failover_wait, replicate_hold_limit(w)))
-		return false;
-	return !wait_disk_allows_large(w, waited, h->position, h->wait.end);
+	return waited >= replicate_hold_limit(w) &&
+	    !wait_disk_allows_more(w, waited, &h->saving_at, h->position, h->wait.end);
 }
 
 /* Finishes H if its result is known. */

@@ -70,11 +70,17 @@ wait_disk_is_over(struct worker *w, struct wait_disk *d, unsigned flags, unsigne
 }
 
 bool
-wait_disk_allows_large(struct worker *w, uint64_t waited, uint64_t logged, uint64_t end)
+wait_disk_allows_more(
+    struct worker *w, uint64_t waited, uint64_t *saving_at, uint64_t logged, uint64_t end)
 {
+	if (journal_is_saving(w->server->journal) && !commit_is_synced(w, logged))
+		*saving_at = waited;
+	if (waited < w->server->settings->failover_wait)
+		return true;
 	if (waited >= COPY_WAIT_MS)
 		return false;
-	if (journal_is_saving(w->server->journal) && !commit_is_synced(w, logged))
+	/* The saver's lock has also held up the copy to the replicas, which needs time to resume. */
+	if (waited < *saving_at + replicate_hold_limit(w))
 		return true;
 	return admission_allows_copy(w->cluster->replicate, end);
 }

@@ -37,8 +37,11 @@ bool wait_disk_matters(const struct worker *w);
 /* How many eligible replicas each key has, at the least. */
 unsigned wait_disk_replicas(const struct worker *w);
 
-/* Whether a durable write that has WAITED so many milliseconds gets more time, because a large value is
- * on its way to the disks. LOGGED is the write's commit_position, and END its position in the backlog. */
-bool wait_disk_allows_large(struct worker *w, uint64_t waited, uint64_t logged, uint64_t end);
+/* Whether a durable write that has WAITED so many milliseconds gets more time, because a replica may
+ * fail over, or a large value is on its way to the disks. *SAVING_AT is 0 at first, and keeps the last
+ * WAITED at which the saver was busy. LOGGED is the write's commit_position, and END its position in
+ * the backlog. */
+bool wait_disk_allows_more(
+    struct worker *w, uint64_t waited, uint64_t *saving_at, uint64_t logged, uint64_t end);
 
 #endif
