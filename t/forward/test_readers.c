@@ -516,8 +516,7 @@ test_an_empty_replica_outwaits_a_stall(void **state)
 	scene_free(s);
 }
 
-/* The primary needs so many TURNS for each attempt of a read, and no replica can answer. The keeper's
- * PAGE, if any, shows its progress. */
+/* Each attempt of a read takes the primary TURNS, and no replica can answer. PAGE shows progress. */
 static void
 read_from_busy_primary(unsigned turns, struct keeper_page *page)
 {
@@ -549,7 +548,8 @@ read_from_busy_primary(unsigned turns, struct keeper_page *page)
 			w->cluster->votes = false;
 			s->ns.nodes[0].cluster.keeper.page = NULL;
 		}
-		nodes_turn(&s->ns, page != NULL ? 0 : 20);
+		for (int i = page != NULL ? 20 : 1; i > 0; i--) /* one turn may carry no byte */
+			nodes_turn(&s->ns, page != NULL ? 0 : 20);
 		(void)client_serve(&client);
 	}
 	compare(&client.received, &wanted);
