@@ -259,18 +259,19 @@ def setting(story):
     with tempfile.TemporaryDirectory(prefix="ringcache-") as directory:
         os.chmod(directory, 0o777)
         durable = ["--data-dir", directory + "/data", "--durable"]
-        alone = {invalidate: [], more_keys_than_a_transaction: ["--script-timeout=600000"], second_limit: ["--max-script-time=100"],
+        # A sanitizer makes the script ten times slower. The plain build shows that the default timeout suffices.
+        slow = ["--script-timeout=600000"] if testlib.is_sanitized() else []
+        alone = {invalidate: slow, more_keys_than_a_transaction: ["--script-timeout=600000"], second_limit: ["--max-script-time=100"],
                  durable_script_has_no_timeout: [*durable, "--script-timeout=200"], stop_waits_for_script: durable,
                  stop_undoes_endless_script: [*durable, "-A"], primary_undoes_endless_script: []}
         more = {waiting_is_not_running: ["--failover=off", "--peer-timeout=60000"], change_gives_up: ["--script-timeout=600000"],
-                stop_ends_script_without_keys: ["--script-timeout=600000"]}
+                stop_ends_script_without_keys: ["--script-timeout=600000"], invalidate_on_three: slow}
         count = 4 if story is primary_is_removed else 3
         with testlib.ringcached(OPTIONS + alone[story]) if story in alone else testlib.Cluster(count, OPTIONS + more.get(story, [])) as made:
             yield made
 
 
 if __name__ == "__main__":
-    # A sanitizer makes the script ten times slower, and --script-timeout stays at its default.
     arguments = testlib.arguments_of(__doc__, keys=sized(10000, 50000 if testlib.is_sanitized() else 1000000))
     testlib.tell([invalidate, invalidate_on_three, more_keys_than_a_transaction, full_story(waiting_is_not_running), replica_restarts,
                   full_story(primary_restarts), primary_is_drained, primary_is_removed, change_gives_up, durable_script_has_no_timeout,
