@@ -61,6 +61,6 @@ try_etcd() {
 		sleep 0.1
 	done
 	cat build/etcd.out
-	kill -TERM $pid && wait $pid
+	kill -TERM $pid && wait $pid && ((tries < 2400))
 }
 export -f try_etcd
