@@ -10,8 +10,9 @@
 
 #include <stdint.h>
 
-/* The listener is called whenever the count passes a multiple of this. */
-#define PROGRESS_STEP (UINT64_C(1) << 20)
+/* The listener is called whenever the count passes a multiple of this. Work that misses the cache
+ * can take a hundred times as long as its count suggests, and a step must stay far below a lease. */
+#define PROGRESS_STEP (UINT64_C(1) << 18)
 
 extern _Thread_local __attribute__((tls_model("local-exec"))) uint64_t progress_count;
 

@@ -1,12 +1,12 @@
 /* t/lib/slow_saver.c: for LD_PRELOAD. If the file $SLOW_SAVERS/PID exists, each step of a long copy
- * in the journal's saver takes 0.4 s. */
+ * in the journal's saver takes 0.1 s. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#define STEP ((size_t)1 << 20) /* PROGRESS_STEP */
+#define STEP ((size_t)1 << 18) /* PROGRESS_STEP */
 
 static int
 is_slow(void)
@@ -23,7 +23,7 @@ void *
 memcpy(void *to, const void *from, size_t n)
 {
 	if (n == STEP && is_slow())
-		(void)usleep(400000);
+		(void)usleep(100000);
 	return memmove(to, from, n);
 }
 

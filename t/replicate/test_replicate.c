@@ -101,7 +101,7 @@ with_a_long_backlog(void **state)
 		put(&sim, sim_primary(&sim, name_of(n, name)), name_of(n, name), 1);
 	before = progress_count;
 	assert_true(sim_settle(&sim));
-	assert_true(progress_count - before >= 4 * PROGRESS_STEP);
+	assert_true(progress_count - before >= 16 * PROGRESS_STEP);
 	sim_stop(&sim);
 }
 

@@ -698,6 +698,6 @@ Test(txn_failures, a_pass_over_many_keys_shows_progress)
 
 		cr_assert(branch_take_key(&b, &key, &k));
 	}
-	cr_assert_geq(progress_count - before, PROGRESS_STEP);
+	cr_assert_geq(progress_count - before, 4 * PROGRESS_STEP);
 	stop();
 }
