@@ -12,6 +12,7 @@
 #include "server/settings/settings.h"
 
 #define STRAGGLER_MS 1000u  /* a step waits so long for connected nodes beyond the majority */
+#define UNHEARD_MS   30000u /* and so long for every member, if may_have_forgotten */
 #define CONNECT_MS   1000u  /* a command waits so long for links to a majority */
 #define COMMAND_MS   10000u /* and so long in total */
 #define WHY_SIZE     POOLS_WHY_SIZE
@@ -306,6 +307,15 @@ back_off(struct pools_round *round, uint64_t now)
 	round->change = NULL;
 }
 
+/* Nodes that restart without a file may be a majority, while only a late member has the record.
+ * Their options are in effect already, so the wait delays nobody unless a command comes. */
+static bool
+may_have_forgotten(const struct pools *p)
+{
+	return p->round.change == &p->declaration && p->is_provisional &&
+	    p->state.record.ballot.number == 0 && TAILQ_EMPTY(&p->requests);
+}
+
 /* Returns false if the round has to wait. */
 static bool
 advance(struct pools *p, struct worker *w, uint64_t now)
@@ -315,7 +325,9 @@ advance(struct pools *p, struct worker *w, uint64_t now)
 	struct pools_tally t = pools_count(w, agrees, p);
 	enum pools_step step;
 
-	if (now - round->since >= STRAGGLER_MS)
+	if (may_have_forgotten(p) && now - round->since < UNHEARD_MS)
+		t.has_straggler = t.agreeing < t.members;
+	else if (now - round->since >= STRAGGLER_MS)
 		t.has_straggler = false;
 	step = pools_step_of(t, round->has_written, is_overtaken);
 	if (step == POOLS_STEP_WAITS)

@@ -16,6 +16,7 @@ from pathlib import Path
 
 from pooling import ask, converge, reload, ringctl, table, testlib
 from etcd import Etcd
+import preload
 
 DECLARED = "a,prefix=a"
 
@@ -109,15 +110,29 @@ def without_failover(cluster, _):
     assert reload(second)
     expected = (DECLARED + ",ttl=1h", "b,prefix=b")
     converge(cluster.nodes, *expected)
+    a_majority_forgets(cluster, expected)
+    a_sidecar_refuses(cluster)
+    a_hung_node_is_not_asked(cluster)
+
+
+def a_majority_forgets(cluster, expected):
+    """The only node that still has the pools is slow to reconnect, so its vote is later than a step of the vote waits."""
+    first, second, third = cluster.nodes
+    refuses = cluster.directory / "refuses"
+    first.kill()
+    with preload.library("refused_port"), unittest.mock.patch.dict(os.environ, REFUSES_ALL=str(refuses)):
+        first.start()
+    converge(cluster.nodes, *expected)
+    refuses.touch()
     second.kill()
     third.kill()
     assert "only 1 of 3 nodes" in ringctl(first, "pools", "remove", "a", status=1)
     second.launch()
     third.start()
     second.wait_serving()
+    time.sleep(2.5)
+    refuses.unlink()
     converge(cluster.nodes, *expected)
-    a_sidecar_refuses(cluster)
-    a_hung_node_is_not_asked(cluster)
 
 
 def a_sidecar_refuses(cluster):
