@@ -12,7 +12,7 @@
 #include "server/settings/settings.h"
 
 #define STRAGGLER_MS 1000u  /* a step waits so long for connected nodes beyond the majority */
-#define UNHEARD_MS   30000u /* and so long for every member, if may_have_forgotten */
+#define UNHEARD_MS   30000u /* see may_have_forgotten; for all attempts together */
 #define CONNECT_MS   1000u  /* a command waits so long for links to a majority */
 #define COMMAND_MS   10000u /* and so long in total */
 #define WHY_SIZE     POOLS_WHY_SIZE
@@ -325,7 +325,7 @@ advance(struct pools *p, struct worker *w, uint64_t now)
 	struct pools_tally t = pools_count(w, agrees, p);
 	enum pools_step step;
 
-	if (may_have_forgotten(p) && now - round->since < UNHEARD_MS)
+	if (may_have_forgotten(p) && now - round->change->since < UNHEARD_MS)
 		t.has_straggler = t.agreeing < t.members;
 	else if (now - round->since >= STRAGGLER_MS)
 		t.has_straggler = false;
@@ -481,6 +481,8 @@ begin_round(struct pools *p, struct worker *w, uint64_t now)
 
 	if (c == NULL || now < p->round.not_before)
 		return false;
+	if (c == &p->declaration && c->attempts == 0)
+		c->since = now;
 	p->round = (struct pools_round){.change = c,
 	    .ballot = pools_state_promise(&p->state, p->node, earliest_ballot(p)),
 	    .since = now};

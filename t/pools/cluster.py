@@ -3,7 +3,7 @@
 
     cluster.py [--only NAME] [--all 1] [--rounds N]
 
---all 1 adds etcd, a witness, and N rounds of changes while nodes are killed and paused.
+--all 1 adds etcd, a witness, a member that stays down, and N rounds of changes while nodes are killed and paused.
 """
 
 import contextlib
@@ -181,6 +181,22 @@ def with_a_witness(cluster, _):
     converge([second], DECLARED + ",min=32m")
 
 
+def a_member_stays_down(cluster, _):
+    """Two starting nodes without a record wait for it, and overtake each other's attempts meanwhile. That takes 30 s."""
+    def files():
+        return list(cluster.directory.glob("pools-*"))
+    testlib.wait_for(lambda: len(files()) == 3, "the files of the pools")
+    cluster.restart()
+    cluster.kill()
+    for file in files():
+        file.unlink()
+    for node in cluster.nodes[:2]:
+        node.launch()
+    testlib.wait_for(lambda: len(files()) == 2, "a saved record")
+    cluster.nodes[2].start()
+    converge(cluster.nodes, DECLARED)
+
+
 def under_faults(cluster, chance):
     for number in range(1, arguments.rounds + 1):
         with ThreadPoolExecutor(1) as thread:
@@ -220,7 +236,7 @@ def three_nodes(story):
 
 
 arguments = testlib.arguments_of(__doc__, all=0, rounds=30)
-MORE = [with_etcd, with_a_witness, under_faults]
+MORE = [with_etcd, with_a_witness, a_member_stays_down, under_faults]
 testlib.tell([with_votes, without_failover, *(MORE if arguments.all or arguments.only else [])], arguments, three_nodes)
 if testlib.is_selected(on_the_peer_port, arguments):
     on_the_peer_port()
