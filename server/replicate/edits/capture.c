@@ -293,6 +293,10 @@ log_group(struct replicate_worker *w, struct slice changes, unsigned i)
 	struct grouped c;
 
 	lock_take(&r->logs[i].lock);
+	/* The log's worker shrinks an empty log, so it must not get the lock before the append. */
+	if (unlikely(w->logged[i].needed > r->log_share / 2))
+		edit_log_fit(r, &r->logs[i], w->logged[i].needed);
+	w->logged[i].needed = 0;
 	while (*left > 0 && take_grouped(&changes, &c, &key)) {
 		if (c.size == 0 || edit_log_of(r, c.point) != i)
 			continue;
@@ -307,7 +311,7 @@ log_group(struct replicate_worker *w, struct slice changes, unsigned i)
 }
 
 /* A group with many keys can be larger than a log, and its markers larger than the backlog. Both
- * shrink again when the peers have it. */
+ * shrink again when the peers have it. For the logs, this only counts the bytes. */
 static __attribute__((noinline)) void
 make_room(struct replicate_worker *w, struct slice changes)
 {
@@ -324,11 +328,6 @@ make_room(struct replicate_worker *w, struct slice changes)
 			    sizeof(struct backlog_entry) + c.size;
 	}
 	w->reclaim.growth += backlog_fit(&w->backlog, markers);
-	for (unsigned i = 0; i < r->options.workers; i++) {
-		if (w->logged[i].needed > r->log_share / 2)
-			edit_log_fit(r, &r->logs[i], w->logged[i].needed);
-		w->logged[i].needed = 0;
-	}
 }
 
 static void

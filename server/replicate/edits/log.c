@@ -165,11 +165,10 @@ edit_log_fit(struct replicate *r, struct edit_log *log, size_t bytes)
 {
 	struct backlog *b = &log->entries;
 
-	lock_take(&log->lock);
+	ASSERT(lock_is_held(&log->lock));
 	if (b->mask + 1 < r->log_share)
 		backlog_confine(b, r->log_share);
 	(void)add_relaxed(&r->log_growth, backlog_fit(b, bytes));
-	lock_release(&log->lock);
 }
 
 /* Half a share stays free for the entries that follow, which may not make the log grow any more. */

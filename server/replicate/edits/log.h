@@ -114,7 +114,8 @@ void edit_log_prefetch(const struct edit_log *log, const struct store_key *key);
 void edit_log_prefault(const struct replicate *r, struct edit_log *log, size_t offset, size_t len);
 
 /* Makes room for a large group of so many BYTES in LOG, until all peers have it. The group
- * would otherwise overwrite its own beginning, and every peer would have a gap. */
+ * would otherwise overwrite its own beginning, and every peer would have a gap. Hold LOG's lock
+ * until it is appended. */
 void edit_log_fit(struct replicate *r, struct edit_log *log, size_t bytes);
 
 /* Makes room for a record of SIZE bytes beyond edit_log_room, so that it overwrites nothing that a
